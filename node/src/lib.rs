@@ -178,6 +178,8 @@ pub use model::text::bot::{BotName, BotNameError};
 pub use model::text::is_unspaced;
 pub use model::text::links::links;
 pub use model::text::mention::mentioned;
+pub use model::text::tag::TaggedName;
+pub use model::update::trace::{Trace, Tracing, Transfer};
 pub use model::update::{Subscription, Update};
 pub use model::verify::{Fault, MAX_PROBLEMS, Problem, RoomReport, Verified, VerifyError};
 pub use net::{ConnectError, Counters, DEFAULT_PORT, Remembered, probe};

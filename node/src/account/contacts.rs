@@ -283,6 +283,10 @@ pub(crate) fn look_up(
         let matching = known.filter(|author| author.to_string().starts_with(&digits)).collect();
         return only_match(who, matching).map(found);
     }
+    let tagged = people.tagged(who);
+    if !tagged.is_empty() {
+        return only_match(who, tagged).map(found);
+    }
     let nick = nick.ok_or_else(|| unknown(who))?;
     let called_in_rooms = people.called_in_rooms(&nick);
     let is_nick_unproven = called_in_rooms.is_empty();

@@ -42,6 +42,9 @@ pub(crate) struct PublicRooms {
 pub(crate) struct PublicRoom {
     pub(crate) stage: Stage,
     pub(crate) homes: Vec<NetworkId>,
+    /// The homes that are known to have no gateway. Releases before 0.8 have stored a hidden gateway as none, too.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    without_gateway: Vec<NetworkId>,
     /// The authors who have entered, or whom the user has admitted.
     pub(crate) authors: Vec<AuthorId>,
     /// The networks on which a member was met away from the room's homes. They never become a home by themselves.
@@ -68,11 +71,21 @@ pub(crate) enum Stage {
 
 impl PublicRoom {
     pub(crate) fn is_home(&self, network: &NetworkId) -> bool {
-        self.homes.iter().any(|home| home.matches(network))
+        let only_shares_subnet =
+            network.is_gateway_hidden && self.without_gateway.iter().any(|home| home.matches(network));
+        !only_shares_subnet && self.homes.iter().any(|home| home.matches(network))
+    }
+
+    /// Like [`Self::add_home`], for a network that this host is on.
+    pub(crate) fn add_surveyed_home(&mut self, network: &NetworkId) {
+        if network.gateway.is_none() && !self.is_home(network) {
+            remember(&mut self.without_gateway, network.clone(), MAX_NETWORKS);
+        }
+        self.add_home(network);
     }
 
     /// Makes a network a home, or adds its subnets to the home that it is.
-    pub(crate) fn add_home(&mut self, network: &NetworkId) {
+    fn add_home(&mut self, network: &NetworkId) {
         self.stage = Stage::Settled;
         match self.homes.iter_mut().find(|home| home.matches(network)) {
             Some(home) if home.subnets.len() < MAX_SUBNETS => home.subnets.extend(network.subnets.iter().cloned()),
@@ -208,7 +221,7 @@ impl Follower for PublicRooms {
                 _ => Default::default(),
             };
             subnets.insert(subnet.clone());
-            entry.add_home(&NetworkId { gateway: gateway.clone(), subnets });
+            entry.add_home(&NetworkId { gateway: gateway.clone(), subnets, is_gateway_hidden: false });
         }
     }
 }

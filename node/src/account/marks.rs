@@ -79,6 +79,7 @@ pub(crate) fn apply(stored: &mut StoredState, change: &StateChange, now_ms: u64)
         StateChange::Forgotten(room) => {
             stored.read_ms.remove(room);
             stored.read_unfolded.remove(room);
+            stored.encounters.remove(room);
         }
         _ => {}
     }

@@ -11,7 +11,7 @@ use distchat_crdt::{
 };
 
 use super::names::{Alias, Mark, SecretName};
-use crate::model::{devices::Retirement, limits::MAX_NICK, private::Person};
+use crate::model::{devices::Retirement, limits::MAX_NICK, private::Person, text::tag::TaggedName};
 
 /// An author's presence or messages in a room.
 #[derive(Clone, Debug)]
@@ -86,6 +86,13 @@ impl People {
     /// Returns the authors whose name gives this alias.
     pub(super) fn called(&self, alias: &Alias) -> BTreeSet<AuthorId> {
         self.authors_where(|sighting| Alias::of_nick(&sighting.nick).as_ref() == Some(alias))
+    }
+
+    /// Returns the authors whom a name with a tag means, such as `ana#7f3a`.
+    pub(super) fn tagged(&self, typed: &str) -> BTreeSet<AuthorId> {
+        let Some(name) = TaggedName::parse(typed) else { return BTreeSet::new() };
+        let is_meant = |author: &AuthorId| self.of(*author).any(|sighting| name.means(*author, &sighting.nick));
+        self.authors().filter(is_meant).collect()
     }
 
     pub(super) fn called_in_rooms(&self, alias: &Alias) -> BTreeSet<AuthorId> {

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use distchat_crdt::{
+    Key,
     file::{ContentId, Manifest, safe_name},
     kind,
 };
@@ -18,6 +19,9 @@ use crate::{
         error::RoomError,
         file::{FileError, SharedFile, media_type},
         guest::GuestId,
+        kinds,
+        post::Post,
+        text::attachment,
     },
     room::{PostOrigin, Room},
     util::durable,
@@ -34,6 +38,8 @@ pub struct Upload {
     location: Location,
     medium: Medium,
     guest: Option<GuestId>,
+    /// The line that the file answers.
+    thread: Option<Key>,
 }
 
 impl std::fmt::Debug for Upload {
@@ -59,7 +65,7 @@ impl Upload {
         // `body` fails only for a name or media type of 64 KiB, which `safe_name` and `media_type` rule out.
         room.check_length(&manifest.body().unwrap_or_default())?;
         let (location, medium) = service.blocking(|service| service.catalog.begin_upload()).await?;
-        let upload = Self { service, room, manifest, location, medium, guest: None };
+        let upload = Self { service, room, manifest, location, medium, guest: None, thread: None };
         // Writes nothing, but fails now if the file cannot fit.
         upload.with_space_for(expected_size, |_| Ok(())).await?;
         Ok(upload)
@@ -126,11 +132,27 @@ impl Upload {
         self.share().await
     }
 
+    /// Shares the file as a reply to a line. That takes two messages, which are stored together: the file, and a reply with
+    /// its name and its caption. See [`crate::Line::attachment`].
+    ///
+    /// # Errors
+    /// As for [`Upload::share`].
+    pub async fn share_in_thread(mut self, to: Key) -> Result<SharedFile, FileError> {
+        self.thread = Some(to);
+        self.share().await
+    }
+
     async fn post(self, blob: Blob) -> Result<SharedFile, FileError> {
-        let Self { service, room, manifest, location, guest, .. } = &self;
+        let Self { service, room, manifest, location, guest, thread, .. } = &self;
         let room = room.current_part().await?;
         let id = CopyId { topic: room.slot().id.topic(), content: blob.content };
-        let manifest = Manifest { content: id.content, ..manifest.clone() };
+        let mut manifest = Manifest { content: id.content, ..manifest.clone() };
+        let mut reply = None;
+        if let Some(to) = *thread {
+            // The reply takes the caption, so that a mention in it leads to the thread.
+            let text = attachment::text(&manifest.name, &std::mem::take(&mut manifest.caption));
+            reply = Some(kinds::encode(&Post::Reply { to, text })?);
+        }
         let _posting = service.posting.lock().await;
         room.check_writable()?;
 
@@ -156,8 +178,9 @@ impl Upload {
         let posted = match guest {
             Some(guest) => room.post_body_as(*guest, kind::FILE, body, None).await,
             None => {
-                let posted = room.submit(kind::FILE, vec![body], None, PostOrigin::User).await;
-                posted.and_then(|messages| room.only(messages))
+                let posts = std::iter::once((kind::FILE, body)).chain(reply).collect();
+                let posted = room.submit_together(posts, None, PostOrigin::User).await;
+                posted.and_then(|messages| room.only(messages.into_iter().take(1).collect()))
             }
         };
         if posted.is_err() && is_new {

@@ -7,7 +7,7 @@ use libp2p::Multiaddr;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use super::{error::RoomError, private::Person};
+use super::{error::RoomError, private::Person, serial::is_default};
 
 /// Whether public rooms hold back strangers outside of their home networks.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -32,6 +32,10 @@ pub struct NetworkId {
     pub gateway: Option<String>,
     /// The subnets, such as `192.168.1.0/24`. Link-local ones are listed only if there is no other.
     pub subnets: BTreeSet<String>,
+    /// Whether it has a gateway whose hardware address the system does not tell. Other networks may then look the same, so
+    /// a room trusts it only until this host leaves it.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_gateway_hidden: bool,
 }
 
 impl NetworkId {

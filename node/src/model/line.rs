@@ -1,6 +1,6 @@
 //! Lines: what front ends show of a room.
 
-use std::{borrow::Cow, fmt, sync::Arc, time::Duration};
+use std::{borrow::Cow, fmt, ops::Range, sync::Arc, time::Duration};
 
 use distchat_crdt::{AuthorId, Key, RoomName};
 use serde::{Deserialize, Serialize};
@@ -10,7 +10,7 @@ use super::{
     inbox::{Concern, Mention},
     person::Person,
     serial::{is_default, shared},
-    text::{address::addressed, bot::BotName},
+    text::{address::addressed, attachment, bot::BotName, tag::TaggedName},
 };
 
 /// A text, an action or a file, with everything that later messages have added to it. Names and texts are raw: the
@@ -106,6 +106,16 @@ pub struct Line {
     /// Whether it is a reply that a chat shows only in its thread. See [`crate::Room::folded_lines`].
     #[serde(default, skip_serializing_if = "is_default")]
     pub folded: bool,
+    /// Whether it has landed among the lines that the user had read. Other lines with a [`delay`](Self::delay) are simply unread.
+    /// This is known of the room's latest 64 such arrivals.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub among_read: bool,
+    /// If it is the reply that [puts a file into a thread](crate::Upload::share_in_thread), the file's line.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub attachment: Option<Box<Line>>,
+    /// If it is such a file's line, the key of that reply. A chat shows only [the reply](Line::with_attachment).
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub attached_to: Option<Key>,
 }
 
 impl PartialEq for Line {
@@ -169,7 +179,25 @@ impl Line {
             thread: None,
             replies: 0,
             folded: false,
+            among_read: false,
+            attachment: None,
+            attached_to: None,
         }
+    }
+
+    /// When it arrived, in milliseconds since 1970, if it has a [`delay`](Self::delay).
+    pub(crate) fn delayed_arrival_ms(&self) -> Option<u64> {
+        let delay_ms = u64::try_from(self.delay?.as_millis()).unwrap_or(u64::MAX);
+        Some(self.key.time.millis().saturating_add(delay_ms))
+    }
+
+    /// Returns a reply and its [`attachment`](Self::attachment) as one line, whose body is the file. `None` if it has no file.
+    pub fn with_attachment(&self) -> Option<Self> {
+        let mut status = self.attachment.as_ref()?.body.file()?.clone();
+        let Body::Text(text) = &self.body else { return None };
+        // An edit may have replaced the whole text.
+        attachment::caption(text, &status.file.name).unwrap_or(text).clone_into(&mut status.file.caption);
+        Some(Self { body: Body::File(status.into()), ..self.clone() })
     }
 
     /// Whether this node's user has written it in person. What their bots post is news to them, like the lines of others.
@@ -207,7 +235,20 @@ impl Line {
         if self.is_by_user() || self.non_member {
             return false;
         }
-        self.answers_user() || !addressed(self.text(), nick).is_empty()
+        self.answers_user() || self.addresses(nick)
+    }
+
+    /// Whether its text addresses everybody of this name. A mention with a tag, such as `@ana#7f3a`, means only one of them.
+    pub(super) fn addresses(&self, name: &str) -> bool {
+        let text = self.text();
+        let is_start_of_tagged_name = |place: &Range<usize>| {
+            let from_place = text.get(place.start..).unwrap_or_default();
+            let mut mentioned = self.mentions.iter().map(|mention| mention.text.trim_start_matches('@'));
+            mentioned.any(|whole| {
+                whole.len() > place.len() && from_place.starts_with(whole) && TaggedName::parse(whole).is_some()
+            })
+        };
+        !addressed(text, name).iter().all(is_start_of_tagged_name)
     }
 
     pub(super) fn answers_user(&self) -> bool {

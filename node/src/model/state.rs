@@ -10,6 +10,7 @@ use super::{
     event::RoomInfo,
     inbox::{
         NotifyLevel,
+        encounters::Encounters,
         hints::is_invitation_hint,
         thread_marks::{MarkedThreads, ThreadLevel, ThreadMarks},
     },
@@ -286,7 +287,7 @@ impl ProfileState {
 
     /// Whether a line after the reading position counts as unread in a front end that folds threads.
     pub(crate) fn counts_when_folding(&self, room: &RoomName, line: &Line) -> bool {
-        if is_invitation_hint(line) {
+        if is_invitation_hint(line) || line.attached_to.is_some() {
             return false;
         }
         let Some(root) = line.thread else { return true };
@@ -466,9 +467,16 @@ pub(crate) struct StoredState {
     /// there were read as ordinary lines.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) read_unfolded: BTreeMap<RoomName, Key>,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) encounters: BTreeMap<RoomName, Encounters>,
 }
 
 impl StoredState {
+    /// See [`Encounters::first_mention`].
+    pub(crate) fn first_mention(&self, room: &RoomName, root: Key) -> Option<Key> {
+        self.encounters.get(room)?.first_mention(root)
+    }
+
     /// The key up to which a room's folded replies are read, whatever the positions of their threads.
     pub(crate) fn folded_position(&self, room: &RoomName) -> Option<Key> {
         let plain = self.state.inbox_position(room);

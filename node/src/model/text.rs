@@ -1,10 +1,12 @@
 //! Comparing text as people do, in every script.
 
 pub(crate) mod address;
+pub(crate) mod attachment;
 pub(crate) mod bot;
 pub(crate) mod links;
 pub(crate) mod mention;
 pub(crate) mod quoted;
+pub(crate) mod tag;
 
 use icu_properties::props::{
     BinaryProperty, CanonicalCombiningClass, DefaultIgnorableCodePoint, EnumeratedProperty, LineBreak, Script,

@@ -23,7 +23,8 @@
 //! * To *charge* a peer is to count an offence or a cost against it.
 //!
 //! # Modules
-//! * [`swarm`]: the task, its start and its supervision. [`mod@offline`] replaces it in a node without a network.
+//! * [`swarm`]: the task, its start and its supervision. [`mod@offline`] replaces it in a node without a network, and
+//!   [`mod@switch`] stops it for a while.
 //! * [`discovery`] finds peers, [`transport`] connects to them, [`limits`] bounds what they may cost.
 //! * The [`gate`] holds peers back from rooms until the node admits them.
 //! * [`relay`] has what is needed to meet peers across the internet.
@@ -46,6 +47,7 @@ pub(crate) mod presence;
 pub mod probe;
 pub(crate) mod relay;
 mod swarm;
+mod switch;
 mod sync;
 pub(crate) mod teams;
 mod transport;
@@ -91,6 +93,7 @@ use discovery::members::Members;
 use entered::Entered;
 use gossip::publish_queue::Publisher;
 use presence::{ReceivedSigns, wire::Signs};
+use switch::{Mode, Switch};
 use sync::routing::OutgoingRequest;
 
 /// Configuration of the network task.
@@ -176,6 +179,8 @@ pub(crate) enum NetEvent {
         /// The address at which it was connected.
         address: Multiaddr,
     },
+    /// An address that was given to [`Network::remember`] works.
+    Reached { address: Multiaddr },
     /// Something is wrong.
     Warning {
         /// A short identifier, for programs.
@@ -294,6 +299,8 @@ pub(crate) struct Network {
     members: Members,
     gate: Option<Gate>,
     links: Option<relay::Links>,
+    /// `None` in a node without a network.
+    switch: Option<Switch>,
 }
 
 impl Network {
@@ -310,6 +317,21 @@ impl Network {
     /// The connected peers that speak the protocol, with their addresses.
     pub(crate) fn peers(&self) -> Vec<(PeerId, Multiaddr)> {
         self.peers.borrow().clone()
+    }
+
+    /// Whether [`Network::set_offline`] has stopped the network.
+    pub(crate) fn is_offline(&self) -> bool {
+        self.switch.as_ref().is_some_and(Switch::is_offline)
+    }
+
+    /// Stops the network, or restores it. Returns once that is done.
+    ///
+    /// # Errors
+    /// If the node was started without a network.
+    pub(crate) async fn set_offline(&self, is_offline: bool) -> Result<(), ConnectError> {
+        let switch = self.switch.as_ref().ok_or(ConnectError::Offline)?;
+        switch.set(if is_offline { Mode::Offline } else { Mode::Online }).await;
+        Ok(())
     }
 
     /// Keeps a connection to this address from now on. Returns before the connection is established.

@@ -58,6 +58,7 @@ pub(crate) fn offline(book: AddressBook, shutdown: CancellationToken) -> (Networ
         members,
         gate: None,
         links: None,
+        switch: None,
     };
     (network, task)
 }

@@ -69,7 +69,7 @@ use crate::{
         event::{PeerInfo, RoomInfo, RoomState},
         guest::GuestId,
         line::{Body, Line},
-        update::{EventHub, Subscription, Update},
+        update::{EventHub, Subscription, Update, trace::Tracing},
     },
     net::{AddressBook, ConnectError, Counters},
     room::{Overlay, Room, RoomContext, Slot},
@@ -284,6 +284,25 @@ impl Node {
     /// A room stays awake until its messages are delivered.
     pub fn watch_receipts(&self) {
         self.inner.shared.watches_receipts.store(true, Ordering::Relaxed);
+    }
+
+    /// Stops the network, or restores it as after a crash, and returns once that is done. Offline, the node neither listens,
+    /// dials nor announces itself, but its rooms work. This does not outlast the node.
+    ///
+    /// # Errors
+    /// If the node was [started offline](Builder::offline).
+    pub async fn set_offline(&self, is_offline: bool) -> Result<(), ConnectError> {
+        self.inner.shared.network.set_offline(is_offline).await
+    }
+
+    /// Whether [`Node::set_offline`] has stopped the network.
+    pub fn is_offline(&self) -> bool {
+        self.inner.shared.network.is_offline()
+    }
+
+    /// Makes the rooms report how their messages come, as [`Update::Trace`], until the result is dropped.
+    pub fn trace(&self) -> Tracing {
+        self.inner.shared.events.tracers.add()
     }
 
     /// Leaves a room, and removes it from the [joined rooms](crate::ProfileState::joined). The node does not open it by

@@ -437,6 +437,7 @@ async fn watch_network(
                 }
                 shared.events.emit(Event::Peer { peer_id: peer, author, connected: false, address });
             }
+            NetEvent::Reached { address } => shared.events.emit(Update::Reached { address }),
             NetEvent::Warning { code, message } => shared.events.emit(Event::Warning { code: code.into(), message }),
         }
     }

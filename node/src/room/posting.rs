@@ -6,7 +6,10 @@ use distchat_crdt::{AuthorId, Key, Message, kind, team::Role};
 use futures::FutureExt;
 use tokio::task::unconstrained;
 
-use super::{Room, RoomCommand, slot::Poster};
+use super::{
+    Room, RoomCommand,
+    slot::{KindAndBody, Poster},
+};
 use crate::model::{
     error::{PostError, RoomError},
     kinds::{self, KindRole},
@@ -281,25 +284,36 @@ impl Room {
         token: Option<PostToken>,
         origin: PostOrigin,
     ) -> Result<Vec<Message>, RoomError> {
-        for body in &bodies {
+        let posts = bodies.into_iter().map(|body| (kind, body)).collect();
+        self.submit_together(posts, token, origin).await
+    }
+
+    /// Like [`Self::submit`], for posts of any kinds. They make one commit.
+    pub(crate) async fn submit_together(
+        &self,
+        posts: Vec<KindAndBody>,
+        token: Option<PostToken>,
+        origin: PostOrigin,
+    ) -> Result<Vec<Message>, RoomError> {
+        for (_, body) in &posts {
             self.check_length(body)?;
         }
-        let count = bodies.len();
+        let count = posts.len();
         if count == 0 {
             return Ok(Vec::new());
         }
 
-        let is_note = ![kind::DECISION, kind::NICK].contains(&kind);
-        self.slot.access.has_notes.fetch_or(is_note, Ordering::Relaxed);
-        let must_leave_space = origin == PostOrigin::User && !is_name_or_retraction(kind);
+        let kinds = || posts.iter().map(|(kind, _)| *kind);
+        let has_note = kinds().any(|kind| ![kind::DECISION, kind::NICK].contains(&kind));
+        self.slot.access.has_notes.fetch_or(has_note, Ordering::Relaxed);
+        let must_leave_space = origin == PostOrigin::User && !kinds().all(is_name_or_retraction);
         let post = |reply| RoomCommand::Post {
-            kind,
-            bodies: bodies.clone(),
+            posts: posts.clone(),
             must_leave_space,
             poster: Poster { count, token, reply },
         };
         let messages = self.call(post).await?;
-        if matches!(KindRole::of(kind), KindRole::Name) {
+        if kinds().any(|kind| matches!(KindRole::of(kind), KindRole::Name)) {
             // Waits until the room's status has the new name, where `own_line` reads it. If this fails, the name was
             // changed all the same.
             let _ = self.await_commands().await;

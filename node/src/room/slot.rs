@@ -174,9 +174,12 @@ pub(crate) enum GreetPartner {
     Always,
 }
 
+/// A post as the replica takes it.
+pub(crate) type KindAndBody = (u32, Vec<u8>);
+
 /// A request from the room's users to its task.
 pub(crate) enum RoomCommand {
-    Post { kind: u32, bodies: Vec<Vec<u8>>, must_leave_space: bool, poster: Poster },
+    Post { posts: Vec<KindAndBody>, must_leave_space: bool, poster: Poster },
     PostAs { signer: Arc<Keypair>, prev: LastMessage, kind: u32, body: Vec<u8>, poster: Poster },
     Lines { page: Page, detail: Detail, reply: Reply<Vec<Line>> },
     Changed(Key),

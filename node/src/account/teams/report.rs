@@ -219,7 +219,11 @@ impl Report<'_> {
         let team = self.record.team();
         let alias = Alias::of_nick(who);
         let called = alias.as_ref().map(|alias| self.people.called_in_rooms(alias)).unwrap_or_default();
+        let tagged = self.people.tagged(who);
         let fits = |author: &AuthorId| {
+            if !tagged.is_empty() {
+                return tagged.contains(author);
+            }
             if is_key(who) {
                 return author.to_string().starts_with(&who.to_ascii_lowercase());
             }

@@ -1,6 +1,7 @@
 //! What concerns the user, and what notifies them.
 
 pub(crate) mod cards;
+pub(crate) mod encounters;
 pub(crate) mod hints;
 pub(crate) mod names;
 pub(crate) mod pages;
@@ -9,7 +10,7 @@ pub(crate) mod thread_marks;
 use distchat_crdt::{AuthorId, Key, RoomName, clock::FUTURE_LIMIT_MS};
 use serde::{Deserialize, Serialize};
 
-use super::{line::Line, serial::is_default, text::address::addressed};
+use super::{line::Line, serial::is_default};
 
 /// Why a line concerns the user. The first reason that holds counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -169,8 +170,8 @@ impl Recipient<'_> {
 
     fn is_named_in(&self, line: &Line) -> bool {
         line.mentions.iter().any(|mention| mention.authors.contains(&self.author))
-            || !addressed(line.text(), self.nick).is_empty()
-            || self.first_name.is_some_and(|name| !addressed(line.text(), name).is_empty())
+            || line.addresses(self.nick)
+            || self.first_name.is_some_and(|name| line.addresses(name))
     }
 }
 

@@ -14,6 +14,7 @@ use crate::model::{
         links::links,
         mention::continues_word,
         quoted::{is_in_word, quoted},
+        tag::TaggedName,
     },
 };
 
@@ -72,7 +73,7 @@ impl Names {
             if rest.starts_with(SILENT_AT) || ignored.iter().any(|range| range.contains(&before.len())) {
                 continue;
             }
-            if let Some(mention) = self.longest_mention(rest)
+            if let Some(mention) = self.tagged_mention(rest).or_else(|| self.longest_mention(rest))
                 && !found.contains(&mention)
             {
                 found.push(mention);
@@ -96,6 +97,21 @@ impl Names {
             return Some(authors);
         }
         self.words.get(name).filter(|authors| authors.len() == 1)
+    }
+
+    /// Returns the mention if a text begins with an `@` and a name with a tag, such as `@ana#7f3a`.
+    fn tagged_mention(&self, text: &str) -> Option<Mention> {
+        let word = text.split_whitespace().next()?;
+        let (name, after_name) = word.rsplit_once('#')?;
+        let digits = after_name.split(|c: char| !c.is_alphanumeric()).next()?;
+        let typed = format!("{name}#{digits}");
+        let tagged = TaggedName::parse(typed.strip_prefix('@')?)?;
+        let mut authors = Vec::new();
+        for (nick, namesakes) in &self.whole {
+            authors.extend(namesakes.iter().filter(|author| tagged.means(**author, nick)));
+        }
+        authors.truncate(MAX_NAMESAKES);
+        (!authors.is_empty()).then_some(Mention { text: typed, authors })
     }
 
     /// Returns the longest mention with which a text begins.
@@ -131,6 +147,16 @@ mod tests {
             let names = Names::of([(AuthorId([0; 32]), nick)]);
             assert!(names.mentions("@\u{2060}all @\u{200b}x @\u{fe0f}").is_empty(), "{nick:?}");
         }
+    }
+
+    #[test]
+    fn tag_picks_one_of_the_namesakes() {
+        let [first, second] = [1, 2].map(|number| AuthorId([number; 32]));
+        let names = Names::of([(first, "student"), (second, "student")]);
+        let called = |text| names.mentions(text).into_iter().flat_map(|mention| mention.authors).collect::<Vec<_>>();
+        assert_eq!(called("@student#0202, look"), [second]);
+        assert_eq!(called("@student look"), [first, second]);
+        assert_eq!(called("@student#9999"), [first, second]);
     }
 
     #[test]

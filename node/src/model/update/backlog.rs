@@ -49,7 +49,7 @@ impl Backlog {
 /// Whether an update tells what somebody has done. Rooms, peers and typists are states, which a reader looks up.
 fn is_news(update: &Update) -> bool {
     match update {
-        Update::Presence { .. } => false,
+        Update::Presence { .. } | Update::Trace { .. } => false,
         Update::Request(_)
         | Update::Invited(_)
         | Update::Moved(_)

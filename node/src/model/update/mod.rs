@@ -4,6 +4,7 @@
 //! an update about the node, a room or a peer. The *backlog* keeps the first updates for readers that come after the start.
 
 mod backlog;
+pub(crate) mod trace;
 
 use std::{
     collections::VecDeque,
@@ -14,10 +15,14 @@ use std::{
 
 use distchat_crdt::{Key, RoomName};
 use futures::{Stream, StreamExt, stream};
+use libp2p::Multiaddr;
 use serde::{Deserialize, Serialize};
 use tokio::sync::broadcast;
 
-use self::backlog::Backlog;
+use self::{
+    backlog::Backlog,
+    trace::{Trace, Tracers},
+};
 use super::{
     event::Event,
     file::{FileStatus, SharedFile},
@@ -144,6 +149,18 @@ pub enum Update {
         /// Of which room.
         room: RoomName,
     },
+    /// A peer has answered at an address that was given to [`crate::Node::remember`]. This comes once for each call.
+    Reached {
+        /// The address, without a peer id.
+        address: Multiaddr,
+    },
+    /// How messages have come. It needs [`crate::Node::trace`].
+    Trace {
+        /// In which room.
+        room: RoomName,
+        /// What has happened.
+        trace: Trace,
+    },
 }
 
 impl From<Event> for Update {
@@ -172,6 +189,7 @@ impl Update {
                 | Self::Revised { .. }
                 | Self::Shared { .. }
                 | Self::Presence { .. }
+                | Self::Trace { .. }
                 | Self::Event(Message { .. } | Named { .. } | Reacted { .. } | Receipt { .. } | Topic { .. })
         )
     }
@@ -221,6 +239,7 @@ pub(crate) struct EventHub {
     backlog: Mutex<Backlog>,
     /// Counts the subscribers: each holds a clone, besides this one.
     subscribers: Arc<()>,
+    pub(crate) tracers: Tracers,
 }
 
 /// A channel takes megabytes, so it is made for its first reader.
@@ -254,6 +273,7 @@ impl EventHub {
             early: Mutex::new(Some(VecDeque::new())),
             backlog: Mutex::default(),
             subscribers: Arc::default(),
+            tracers: Tracers::default(),
         }
     }
 

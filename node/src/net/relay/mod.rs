@@ -158,6 +158,12 @@ impl Links {
         });
     }
 
+    /// Notes that no relay is connected any more.
+    pub(super) fn close_all(&self) {
+        self.status.send_replace(BTreeMap::new());
+        self.far.send_replace(Vec::new());
+    }
+
     /// Returns the status of an address. One that has not been tried yet counts as connecting, even if others have failed.
     pub(crate) fn status(&self, address: &RelayAddress) -> LinkStatus {
         let wanted = self.wanted.borrow();

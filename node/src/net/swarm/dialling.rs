@@ -15,6 +15,7 @@ use tracing::debug;
 use super::{NetworkTask, peers::Path};
 use crate::{
     net::{
+        NetEvent,
         address::{dialable, dialable_or_named, ip, is_routable, name, tcp},
         discovery::{
             dial::{AnnouncedBy, Dial, Failure, Reason, Target},
@@ -35,6 +36,8 @@ pub(super) struct Dials {
     pub(super) resolving: FuturesUnordered<BoxFuture<'static, Resolved>>,
     /// Each with the addresses to try if this one fails.
     connecting: BTreeMap<ConnectionId, (Dial, Vec<Multiaddr>)>,
+    /// The bare addresses that a person has given, and that have not worked since.
+    unreached: Vec<Multiaddr>,
 }
 
 impl Dials {
@@ -46,15 +49,32 @@ impl Dials {
 impl NetworkTask {
     pub(super) fn want(&mut self, address: Multiaddr, reason: Reason) -> Result<(), ConnectError> {
         self.dialer.want(Instant::now(), &address, reason)?;
+        if reason == Reason::GivenToRemember
+            && let Some(dialable) = dialable_or_named(&address)
+            && !self.dials.unreached.contains(&dialable.address)
+        {
+            self.dials.unreached.push(dialable.address);
+        }
         self.supervised.add_wanted(address, reason);
         self.note_given();
         Ok(())
+    }
+
+    /// Reports the given addresses at which a peer has answered.
+    pub(super) fn report_reached(&mut self) {
+        let works = |given: &mut Multiaddr| {
+            self.dialer.working().any(|(address, peer, _)| address == given && self.peers.is_ready(&peer))
+        };
+        for address in self.dials.unreached.extract_if(.., works) {
+            self.out.event(NetEvent::Reached { address });
+        }
     }
 
     /// Stops dialling an address. Returns whether it was dialled or remembered.
     pub(super) fn forget(&mut self, address: &Multiaddr) -> bool {
         let Some(bare) = dialable_or_named(address).map(|dialable| dialable.address) else { return false };
         self.supervised.remove_wanted(&bare);
+        self.dials.unreached.retain(|given| *given != bare);
         let was_dialled = self.dialer.unwant(&bare);
         let was_remembered = self.supervised.book().forget(&bare);
         was_dialled || was_remembered

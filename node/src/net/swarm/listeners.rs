@@ -30,7 +30,7 @@ const PORT_WAIT: Duration = Duration::from_secs(15);
 pub(super) enum Start {
     /// The node starts. The socket holds its default port: see [`port::reserve`].
     First(Option<Socket>),
-    /// The previous task has crashed.
+    /// The previous task has crashed, or was offline.
     Again,
 }
 

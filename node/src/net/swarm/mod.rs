@@ -45,6 +45,7 @@ use super::{
         rundir::RunDirEvent,
     },
     gossip::publish_queue::Publications,
+    switch::Mode,
     sync::routing::Rooms,
     transport::teardown::Teardown,
 };
@@ -61,6 +62,8 @@ const WAKE_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The network task's state.
 struct NetworkTask {
+    /// Offline, the task has no listeners, and dials neither peers nor relays.
+    mode: Mode,
     swarm: Swarm<Behaviour>,
     rooms: Rooms,
     peers: Peers,
@@ -98,7 +101,15 @@ struct TaskInputs {
     publications: Publications,
     run_dir_events: mpsc::Receiver<RunDirEvent>,
     found: mpsc::Receiver<Vec<Announcement>>,
+    wanted_mode: watch::Receiver<Mode>,
     shutdown: CancellationToken,
+}
+
+/// Why a task has ended without a crash.
+enum Ended {
+    ForGood,
+    /// A task in this mode must take its place.
+    ToSwitch(Mode),
 }
 
 impl TaskOutputs {
@@ -114,16 +125,25 @@ impl TaskOutputs {
 }
 
 impl NetworkTask {
-    /// Runs until cancelled, or until the last [`super::Network`] handle is dropped.
-    async fn run(mut self, inputs: &mut TaskInputs) {
+    /// Runs until cancelled, until the last [`super::Network`] handle is dropped, or until the other mode is wanted.
+    async fn run(mut self, inputs: &mut TaskInputs) -> Ended {
         let mut commands = Vec::with_capacity(BATCH);
         let mut judged = Vec::with_capacity(BATCH);
         let mut upkeep = Upkeep::new(Instant::now());
         let mut retry = ticker(INBOX_RETRY_INTERVAL);
         let mut wake = ticker(WAKE_INTERVAL);
         let mut member_updates = ticker(MEMBER_UPDATES);
+        let is_online = self.mode == Mode::Online;
         loop {
-            self.dial_due();
+            let wanted_mode = *inputs.wanted_mode.borrow_and_update();
+            if wanted_mode != self.mode {
+                Box::pin(self.disconnect_all()).await;
+                return Ended::ToSwitch(wanted_mode);
+            }
+            if is_online {
+                self.dial_due();
+                self.report_reached();
+            }
             let has_member_updates = self.supervised.members().is_busy();
             let dial_at = self.dialer.deadline(Instant::now());
             let paused_until = self.publishing_paused_until();
@@ -132,6 +152,8 @@ impl NetworkTask {
             let page_at = self.sync.page_deadline();
             tokio::select! {
                 () = inputs.shutdown.cancelled() => break,
+                // The next turn of the loop switches.
+                Ok(()) = inputs.wanted_mode.changed() => {}
                 event = self.swarm.select_next_some() => self.on_swarm_event(event),
                 count = inputs.commands.recv_many(&mut commands, BATCH) => {
                     let are_handles_dropped = count == 0;
@@ -156,7 +178,7 @@ impl NetworkTask {
                 _ = wake.tick(), if self.rooms.are_due() => self.rooms.wake_due(),
                 _ = member_updates.tick(), if has_member_updates => self.send_member_updates(),
                 Some(resolved) = self.dials.resolving.next() => self.on_resolved(resolved),
-                due = self.relays.due() => self.on_relays_due(due),
+                due = self.relays.due(), if is_online => self.on_relays_due(due),
                 Some(event) = inputs.run_dir_events.recv() => self.on_run_dir(event),
                 Some(found) = inputs.found.recv() => {
                     for (peer, address) in found {
@@ -164,13 +186,14 @@ impl NetworkTask {
                     }
                 }
                 // The next turn of the loop dials.
-                () = sleep_until_some(dial_at) => {}
+                () = sleep_until_some(dial_at), if is_online => {}
                 () = upkeep.due(pace) => self.do_upkeep(&mut upkeep),
             }
         }
         upkeep.log_counters(&self.out.counting);
         self.publish_the_rest(inputs).await;
         Box::pin(self.disconnect_all()).await;
+        Ended::ForGood
     }
 
     fn on_commands(&mut self, commands: impl Iterator<Item = NetCommand>) {

@@ -32,6 +32,7 @@ use crate::net::{
     entered::Entered,
     gossip::publish_queue,
     relay::RelayIds,
+    switch::{self, Mode, SwitchFollower},
     sync::routing::Rooms,
     transport::{self, teardown::Teardown},
 };
@@ -98,10 +99,18 @@ pub(crate) async fn start(
     let (run_dir_sender, run_dir_events) = mpsc::channel(LISTING_QUEUE_LEN);
     let (found_sender, found) = mpsc::channel(MDNS_QUEUE_LEN);
     let poller = supervised.config.poller.clone();
-    let run_dir_watcher =
-        run_dir.map(|dir| rundir::run(dir, me, listeners.clone(), run_dir_sender, poller.clone(), shutdown.clone()));
-    let mdns = supervised.config.mdns.then(|| {
-        mdns::run(mdns::MdnsContext {
+    let (switch, SwitchFollower { wanted: wanted_mode, actual: actual_mode }) = switch::switch();
+
+    let mut discovery = Vec::new();
+    if let Some(dir) = run_dir {
+        let listeners = listeners.clone();
+        let poller = poller.clone();
+        let watch_dir =
+            move |stop| rundir::run(dir.clone(), me, listeners.clone(), run_dir_sender.clone(), poller.clone(), stop);
+        discovery.push(tokio::spawn(switch::while_online(actual_mode.subscribe(), shutdown.clone(), watch_dir)));
+    }
+    if supervised.config.mdns {
+        let context = mdns::MdnsContext {
             me,
             poller,
             listeners: listeners.clone(),
@@ -111,26 +120,31 @@ pub(crate) async fn start(
             events: supervised.out.events.clone(),
             counting: Arc::clone(&counting),
             shutdown: shutdown.clone(),
-        })
-    });
-    let inputs =
-        TaskInputs { commands: command_queue, judged: verdicts, publications, run_dir_events, found, shutdown };
-    let links = Some(supervised.links.clone());
-    let running = supervision::supervise(supervised, task, inputs);
+        };
+        let run_mdns = move |stop| mdns::run(mdns::MdnsContext { shutdown: stop, ..context.clone() });
+        discovery.push(tokio::spawn(switch::while_online(actual_mode.subscribe(), shutdown.clone(), run_mdns)));
+    }
 
-    let mut discovery = Vec::new();
-    if let Some(watcher) = run_dir_watcher {
-        discovery.push(tokio::spawn(watcher));
-    }
-    if let Some(mdns) = mdns {
-        discovery.push(tokio::spawn(mdns));
-    }
+    let inputs = TaskInputs {
+        commands: command_queue,
+        judged: verdicts,
+        publications,
+        run_dir_events,
+        found,
+        wanted_mode,
+        shutdown,
+    };
+    let links = Some(supervised.links.clone());
+    let switch = Some(switch);
+    let running = supervision::supervise(supervised, task, inputs, actual_mode);
     // One handle covers the swarm and discovery. So whoever awaits it knows that the run directory is clean and nothing
     // listens.
     let handle = tokio::spawn(async move {
         futures::future::join(running, join_all(discovery)).await;
     });
-    Ok((Network { me, commands, judged, publisher, listeners, peers, counting, entered, members, gate, links }, handle))
+    let network =
+        Network { me, commands, judged, publisher, listeners, peers, counting, entered, members, gate, links, switch };
+    Ok((network, handle))
 }
 
 /// Creates a task that listens and is in all rooms joined so far.
@@ -142,6 +156,14 @@ pub(super) async fn task(
     addresses: Vec<Multiaddr>,
     start: Start,
 ) -> Result<Box<NetworkTask>, NetError> {
+    let mut task = silent_task(supervised, Mode::Online)?;
+    task.listeners.start(&mut task.swarm, addresses, start)?;
+    first_addresses(&mut task).await;
+    Ok(task)
+}
+
+/// Creates a task that is in all rooms joined so far, and does not listen.
+pub(super) fn silent_task(supervised: &Arc<Supervised>, mode: Mode) -> Result<Box<NetworkTask>, NetError> {
     let Supervised { keypair, entered, out, .. } = &**supervised;
     let teardown = Teardown::default();
     let me = keypair.public().to_peer_id();
@@ -161,6 +183,7 @@ pub(super) async fn task(
         // Streams beyond this limit would wait with their unread data. So it is as many as a connection can have.
         .with_max_negotiating_inbound_streams(transport::MAX_STREAMS);
     let mut task = Box::new(NetworkTask {
+        mode,
         swarm: Swarm::new(transport, behaviour, me, settings),
         rooms: Rooms::new(entered.clone(), supervised.config.has_reception),
         peers: Peers::default(),
@@ -178,8 +201,6 @@ pub(super) async fn task(
         out: out.clone(),
     });
     supervised.restore(&mut task)?;
-    task.listeners.start(&mut task.swarm, addresses, start)?;
-    first_addresses(&mut task).await;
     Ok(task)
 }
 

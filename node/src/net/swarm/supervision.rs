@@ -1,5 +1,5 @@
-//! The state that outlives the network task, so that the task can be restarted after a crash. Holders of a
-//! [`crate::net::Network`] only notice that all peers were gone for a moment.
+//! The state that outlives the network task, so that the task can be restarted after a crash, or after a time
+//! offline. Holders of a [`crate::net::Network`] only notice that all peers were gone.
 
 use std::{
     collections::BTreeMap,
@@ -12,7 +12,7 @@ use libp2p::{Multiaddr, identity::Keypair};
 use tokio::sync::watch;
 use tracing::{debug, error};
 
-use super::{NetworkTask, TaskInputs, TaskOutputs, listeners::Start, start};
+use super::{Ended, NetworkTask, TaskInputs, TaskOutputs, listeners::Start, start};
 use crate::{
     net::{
         Gate, NetConfig, NetError, NetEvent, NetInput,
@@ -26,6 +26,7 @@ use crate::{
         },
         entered::Entered,
         relay::Links,
+        switch::Mode,
         sync::inbox::Inbox,
     },
     util::restart::{Decision, Intensity},
@@ -195,9 +196,15 @@ impl Supervised {
     }
 }
 
-/// Runs the task, and restarts it whenever it crashes, as often as [`Intensity`] allows. Returns when the task has ended by
-/// itself, or has crashed too often.
-pub(super) async fn supervise(supervised: Arc<Supervised>, first: Box<NetworkTask>, inputs: TaskInputs) {
+/// Runs the task, and restarts it whenever it crashes, as often as [`Intensity`] allows. Returns when the task has ended for
+/// good, or has crashed too often. `actual_mode` is told the mode of each task.
+pub(super) async fn supervise(
+    supervised: Arc<Supervised>,
+    first: Box<NetworkTask>,
+    inputs: TaskInputs,
+    actual_mode: watch::Sender<Mode>,
+) {
+    let wanted_mode = inputs.wanted_mode.clone();
     let shutdown = inputs.shutdown.clone();
     // The task holds this lock while it runs. After a crash, the next task takes the inputs that are left.
     let inputs = Arc::new(tokio::sync::Mutex::new(inputs));
@@ -206,10 +213,15 @@ pub(super) async fn supervise(supervised: Arc<Supervised>, first: Box<NetworkTas
     loop {
         let failure = match next_task {
             Ok(task) => {
+                actual_mode.send_replace(task.mode);
                 let inputs = inputs.clone();
                 let running = tokio::spawn(async move { Box::pin(task.run(&mut *inputs.lock().await)).await });
                 match running.await {
-                    Ok(()) => return,
+                    Ok(Ended::ForGood) => return,
+                    Ok(Ended::ToSwitch(mode)) => {
+                        next_task = successor(&supervised, mode).await;
+                        continue;
+                    }
                     Err(error) => error.to_string(),
                 }
             }
@@ -231,12 +243,18 @@ pub(super) async fn supervise(supervised: Arc<Supervised>, first: Box<NetworkTas
                 return;
             }
         }
-        next_task = task_after_crash(&supervised).await;
+        let mode = *wanted_mode.borrow();
+        next_task = successor(&supervised, mode).await;
     }
 }
 
-/// Creates a task that listens on the ports of the previous one, if possible.
-async fn task_after_crash(supervised: &Arc<Supervised>) -> Result<Box<NetworkTask>, NetError> {
+/// Creates a task in place of one that has ended. Online, it listens on the same ports as before, if possible.
+async fn successor(supervised: &Arc<Supervised>, mode: Mode) -> Result<Box<NetworkTask>, NetError> {
+    if mode == Mode::Offline {
+        supervised.out.listeners.send_replace(Vec::new());
+        supervised.links.close_all();
+        return start::silent_task(supervised, mode);
+    }
     if let Ok(task) = Box::pin(start::task(supervised, supervised.listened(), Start::Again)).await {
         return Ok(task);
     }

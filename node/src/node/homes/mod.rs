@@ -12,9 +12,14 @@ mod commands;
 mod next_hops;
 mod review;
 mod rules;
+mod stays;
 mod survey;
 
-use std::{path::Path, sync::Arc, time::Duration};
+use std::{
+    path::Path,
+    sync::{Arc, MutexGuard, PoisonError},
+    time::{Duration, SystemTime},
+};
 
 use distchat_crdt::{AuthorId, RoomId, RoomName, Topic};
 use libp2p::Multiaddr;
@@ -22,12 +27,13 @@ use tokio::sync::{Mutex, watch};
 
 use self::{
     review::{Held, Review},
-    survey::PeerLocation,
+    stays::Stays,
+    survey::{PeerLocation, Survey},
 };
 use super::{account_file::AccountFile, observer::Observer, registry::OpenRooms, services::Services, wiring::Wiring};
 use crate::{
     account::{
-        homes::{PublicRoom, PublicRooms},
+        homes::{PublicRoom, PublicRooms, Stage},
         plan::AccessPlan,
     },
     model::{
@@ -47,6 +53,7 @@ const SURVEY_PAUSE: Duration = Duration::from_millis(100);
 /// A node's part for home networks.
 pub(super) struct HomeNetworks {
     rooms: Saved<PublicRooms>,
+    stays: std::sync::Mutex<Stays>,
     review: Mutex<Review>,
     account: Arc<AccountFile>,
     plan: watch::Receiver<Arc<AccessPlan>>,
@@ -65,6 +72,7 @@ impl HomeNetworks {
         }
         Self {
             rooms: wiring.public_rooms.clone(),
+            stays: std::sync::Mutex::default(),
             review: Mutex::default(),
             account: wiring.account.clone(),
             plan: wiring.shared.plan.subscribe(),
@@ -121,6 +129,37 @@ impl HomeNetworks {
 
     fn edit_room(&self, topic: Topic, edit: impl FnOnce(&mut PublicRoom)) {
         self.rooms.edit(|rooms| rooms.edit_room(topic, edit));
+    }
+
+    // The list is consistent at any time, so a poisoned lock can be used.
+    fn stays(&self) -> MutexGuard<'_, Stays> {
+        self.stays.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The stored homes of a room, and those of this stay.
+    fn all_homes(&self, topic: Topic) -> Vec<NetworkId> {
+        let mut homes = self.room(&topic).homes;
+        homes.extend(self.stays().homes_of(topic).cloned());
+        homes
+    }
+
+    fn is_home(&self, topic: Topic, network: &NetworkId) -> bool {
+        self.room(&topic).is_home(network) || self.stays().has(topic, network)
+    }
+
+    /// Whether a network is known not to be a home.
+    fn is_away(&self, topic: Topic, network: &NetworkId) -> bool {
+        self.room(&topic).is_away(network) && !self.stays().has(topic, network)
+    }
+
+    /// Makes a network a home, or adds its subnets to the home that it is.
+    fn make_home(&self, topic: Topic, network: &NetworkId, survey: &Survey) {
+        if !network.is_gateway_hidden {
+            self.edit_room(topic, |entry| entry.add_surveyed_home(network));
+        } else if !self.room(&topic).is_home(network) {
+            self.edit_room(topic, |entry| entry.stage = Stage::Settled);
+            self.stays().begin(topic, network, survey, SystemTime::now());
+        }
     }
 
     fn guard(&self) -> HomeGuard {
@@ -206,7 +245,7 @@ impl HomeNetworks {
         let topic = public_topic(room)?;
         self.network.home_gate().ok_or(HomeError::Off)?;
         let here = self.networks_for(topic).await;
-        Ok(Homes { room: room.clone(), homes: self.room(&topic).homes, here })
+        Ok(Homes { room: room.clone(), homes: self.all_homes(topic), here })
     }
 
     /// Returns the networks that this host is on: those with peers that are held back from the room, or else all.
@@ -231,20 +270,21 @@ impl HomeNetworks {
         if here.is_empty() {
             return Err(HomeError::NoNetwork);
         }
-        self.edit_room(topic, |entry| {
-            for network in &here {
-                entry.add_home(network);
-            }
-        });
+        let review = self.review.lock().await;
+        for network in &here {
+            self.make_home(topic, network, &review.survey);
+        }
+        drop(review);
         self.review_now().await;
-        Ok(Homes { room: room.clone(), homes: self.room(&topic).homes, here })
+        Ok(Homes { room: room.clone(), homes: self.all_homes(topic), here })
     }
 
     fn remove_home(&self, room: &RoomName, home: &NetworkId) -> Result<(), HomeError> {
         let topic = public_topic(room)?;
-        if !self.room(&topic).is_home(home) {
+        if !self.is_home(topic, home) {
             return Err(HomeError::NoSuchHome(room.clone()));
         }
+        self.stays().end(topic, home);
         self.edit_room(topic, |entry| entry.homes.retain(|other| !other.matches(home)));
         Ok(())
     }

@@ -11,7 +11,7 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
-    time::{Duration, Instant},
+    time::{Duration, Instant, SystemTime},
 };
 
 use distchat_crdt::{AuthorId, Topic};
@@ -20,6 +20,7 @@ use libp2p::PeerId;
 use super::{
     HomeNetworks, admission,
     rules::{GateDecision, Rules},
+    stays,
     survey::{self, PeerLocation, Survey},
 };
 use crate::{
@@ -56,7 +57,7 @@ pub(super) struct Review {
     pub(super) held: BTreeMap<(Topic, PeerId), Held>,
     /// The rooms and networks for which held peers were reported in this run.
     reported: BTreeSet<(Topic, NetworkId)>,
-    /// The rooms and networks for which the user was warned of strangers, while the guard was undecided.
+    /// The rooms and networks for which the user was warned that strangers enter.
     warned: BTreeSet<(Topic, NetworkId)>,
 }
 
@@ -108,6 +109,9 @@ pub(super) async fn run(homes: Arc<HomeNetworks>) {
         let until_review = |held: &Held| GRACE.checked_sub(held.since.elapsed()).unwrap_or(REVIEW_INTERVAL);
         let mut pause = review.held.values().map(until_review).min().unwrap_or(Duration::MAX);
         drop(review);
+        if !homes.stays().is_empty() {
+            pause = pause.min(stays::SURVEY_INTERVAL);
+        }
         if is_unresolved {
             retry = (2 * retry).min(LONGEST_RETRY);
             pause = pause.min(retry);
@@ -116,7 +120,8 @@ pub(super) async fn run(homes: Arc<HomeNetworks>) {
         }
 
         let is_due = tokio::time::timeout(pause, gate.changed()).await.is_err();
-        if (is_due || is_unresolved) && gate.has_homes() {
+        let must_renew_stays = homes.stays().needs_survey(SystemTime::now());
+        if (is_due || is_unresolved || must_renew_stays) && gate.has_homes() {
             let mut review = homes.review.lock().await;
             review.refresh(&homes).await;
         }
@@ -135,6 +140,7 @@ impl Review {
         // After a failure no network is known, so that strangers are held.
         let interfaces = tokio::task::spawn_blocking(move || survey::interfaces(&known)).await.unwrap_or_default();
         self.survey.update(now, interfaces);
+        homes.stays().renew(&self.survey, SystemTime::now());
     }
 
     /// Handles everything at the gate. Returns whether anything waits for its network to be identified.
@@ -219,9 +225,11 @@ impl Review {
                     }
                     GateDecision::Admit => {
                         // A peer that is told that this node is away from home does not make this network a home.
-                        let is_away =
-                            matches!(&place, PeerLocation::On(network) if homes.room(&topic).is_away(network));
+                        let is_away = matches!(&place, PeerLocation::On(network) if homes.is_away(topic, network));
                         let is_guarded = homes.guard() != HomeGuard::Off;
+                        if is_guarded {
+                            self.warn_of_subnet_home(homes, slot, &place);
+                        }
                         homes.network.admit(peer, topic, is_away && is_guarded).await;
                     }
                 }
@@ -265,6 +273,25 @@ impl Review {
         }
         self.locations.insert(candidate.peer, KnownLocation { connected, place: place.clone(), doubted: None });
         place
+    }
+
+    /// Warns if a home that an earlier release has stored is recognised by its subnet alone.
+    fn warn_of_subnet_home(&mut self, homes: &HomeNetworks, slot: &Slot, place: &PeerLocation) {
+        let topic = slot.id.topic();
+        let PeerLocation::On(network) = place else { return };
+        let goes_by_subnet = network.is_gateway_hidden && homes.room(&topic).is_home(network);
+        if !goes_by_subnet {
+            return;
+        }
+        let is_first = self.warned.insert((topic, network.clone()));
+        if is_first {
+            let room = &slot.name;
+            let message = format!(
+                "{room} trusts every network with the addresses {network}, because this computer cannot identify the router; \
+                 `distchat here {room} --drop` ends that"
+            );
+            homes.events.warn("new-network", message);
+        }
     }
 
     fn warn_unguarded(&mut self, events: &EventHub, slot: &Slot, place: &PeerLocation) {

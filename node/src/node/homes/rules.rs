@@ -71,13 +71,13 @@ impl Rules {
         match arrival {
             ArrivalRoute::Import(topic) => {
                 let possible_homes = survey.networks().map_or(PossibleHomes::Unresolved, PossibleHomes::These);
-                self.try_note_shared(homes, *topic, possible_homes)
+                self.try_note_shared(homes, *topic, possible_homes, survey)
             }
             // Meeting an own device says nothing about the network: the user takes their devices anywhere.
             ArrivalRoute::Peer { author, .. } if *author == homes.account.me() => true,
             ArrivalRoute::Peer { topic, author, route, is_away } => {
                 homes.edit_room(*topic, |entry| entry.add_author(*author));
-                self.try_note_peer(homes, *topic, *author, survey.place(route), *is_away)
+                self.try_note_peer(homes, *topic, *author, survey.place(route), *is_away, survey)
             }
         }
     }
@@ -91,6 +91,7 @@ impl Rules {
         author: AuthorId,
         place: PeerLocation,
         is_away: bool,
+        survey: &Survey,
     ) -> bool {
         let possible_homes = match place {
             PeerLocation::ThisHost => return true,
@@ -111,27 +112,32 @@ impl Rules {
                 return true;
             }
         };
-        self.try_note_shared(homes, topic, possible_homes)
+        self.try_note_shared(homes, topic, possible_homes, survey)
     }
 
     /// Notes that a room was shared with another host. Returns false if the call must be repeated once the networks can
     /// be identified.
-    fn try_note_shared(&mut self, homes: &HomeNetworks, topic: Topic, possible_homes: PossibleHomes) -> bool {
+    fn try_note_shared(
+        &mut self,
+        homes: &HomeNetworks,
+        topic: Topic,
+        possible_homes: PossibleHomes,
+        survey: &Survey,
+    ) -> bool {
         let may_get_home = homes.room(&topic).stage != Stage::Settled || self.awaits_lan(&topic);
         // One of several devices cannot know whether the room has a home on another.
         let takes_first_home = may_get_home && !homes.account.has_devices();
-        homes.edit_room(topic, |entry| {
-            entry.stage = entry.stage.max(Stage::Shared);
-            let PossibleHomes::These(networks) = &possible_homes else { return };
+        homes.edit_room(topic, |entry| entry.stage = entry.stage.max(Stage::Shared));
+        if let PossibleHomes::These(networks) = &possible_homes {
             for network in networks {
-                let becomes_home = takes_first_home && !entry.is_away(network);
+                let becomes_home = takes_first_home && !homes.is_away(topic, network);
                 // Adding a known home again records its new subnets.
-                if becomes_home || entry.is_home(network) {
-                    entry.add_home(network);
+                if becomes_home || homes.is_home(topic, network) {
+                    homes.make_home(topic, network, survey);
                     self.first_beyond.remove(&topic);
                 }
             }
-        });
+        }
         let must_repeat = takes_first_home && matches!(possible_homes, PossibleHomes::Unresolved);
         !must_repeat
     }
@@ -145,7 +151,7 @@ impl Rules {
     ) -> Result<GateDecision, RoomError> {
         let topic = slot.id.topic();
         let entry = homes.room(&topic);
-        let is_home = matches!(place, PeerLocation::On(network) if entry.is_home(network));
+        let is_home = matches!(place, PeerLocation::On(network) if homes.is_home(topic, network));
         if homes.guard() == HomeGuard::Off || *place == PeerLocation::ThisHost || is_home {
             return Ok(GateDecision::Admit);
         }

@@ -12,7 +12,7 @@ use netdev::{MacAddr, ipnet::IpNet};
 use super::next_hops::{self, Destination, NextHop};
 use crate::{model::home::NetworkId, net::Route};
 
-/// After this time, a gateway that does not answer counts as none.
+/// After this time, a gateway whose hardware address is still unknown counts as hidden.
 const GATEWAY_WAIT: Duration = Duration::from_secs(3);
 /// How long an interface that has got its address may take to get a route to its gateway.
 const ROUTE_WAIT: Duration = Duration::from_secs(1);
@@ -252,6 +252,13 @@ impl Survey {
         used.map(|(interface, since)| self.network(interface, *since)).collect()
     }
 
+    /// This host's addresses on the subnets of a network.
+    pub(super) fn addresses_on(&self, network: &NetworkId) -> BTreeSet<IpAddr> {
+        let subnets: Vec<IpNet> = network.subnets.iter().filter_map(|subnet| subnet.parse().ok()).collect();
+        let all = self.interfaces.values().flat_map(|(interface, _)| &interface.addresses).map(IpNet::addr);
+        all.filter(|address| subnets.iter().any(|subnet| subnet.contains(address))).collect()
+    }
+
     pub(super) fn place(&self, route: &Route) -> PeerLocation {
         let remote = route.remote.to_canonical();
         if remote.is_loopback() || self.interfaces.values().any(|(interface, _)| interface.has(remote)) {
@@ -317,7 +324,8 @@ impl Survey {
             Gateway::Unresolved(other) => gateway.or_else(|| other.clone()),
             Gateway::None | Gateway::At(_) => gateway,
         };
-        Some(NetworkId { gateway, subnets })
+        let is_gateway_hidden = gateway.is_none() && matches!(interface.gateway, Gateway::Unresolved(_));
+        Some(NetworkId { gateway, subnets, is_gateway_hidden })
     }
 }
 
@@ -347,19 +355,52 @@ mod tests {
     }
 
     fn network(gateway: Option<&str>, subnet: &str) -> NetworkId {
-        NetworkId { gateway: gateway.map(Into::into), subnets: [subnet.to_owned()].into() }
+        NetworkId { gateway: gateway.map(Into::into), subnets: [subnet.to_owned()].into(), is_gateway_hidden: false }
     }
 
     #[test]
-    fn silent_gateway_counts_as_none_after_a_wait() {
+    fn silent_gateway_counts_as_hidden_after_a_wait() {
         let mut survey = Survey::default();
         let start = Instant::now();
         let silent = || vec![interface("eth0", "10.0.0.5/24", Gateway::Unresolved(None))];
         survey.update(start, silent());
         assert_eq!((place(&survey, "10.0.0.5", "10.0.0.6"), survey.networks()), (PeerLocation::Unresolved, None));
         survey.update(start + GATEWAY_WAIT, silent());
-        assert_eq!(place(&survey, "10.0.0.5", "10.0.0.6"), PeerLocation::On(network(None, "10.0.0.0/24")));
-        assert!(!network(None, "10.0.0.0/24").matches(&network(Some("a"), "10.0.0.0/24")));
+        let hidden = NetworkId { is_gateway_hidden: true, ..network(None, "10.0.0.0/24") };
+        assert_eq!(place(&survey, "10.0.0.5", "10.0.0.6"), PeerLocation::On(hidden.clone()));
+        assert!(!hidden.matches(&network(Some("a"), "10.0.0.0/24")));
+    }
+
+    #[test]
+    fn stay_ends_with_sleep_or_with_the_address() {
+        let room = distchat_crdt::RoomId::of(&"general".parse().unwrap()).topic();
+        let hidden = NetworkId { is_gateway_hidden: true, ..network(None, "10.0.0.0/24") };
+        let survey_at = |address| {
+            let mut survey = Survey::default();
+            survey.update(Instant::now(), vec![interface("wifi", address, Gateway::Unresolved(None))]);
+            survey
+        };
+        for (address, seconds, goes_on) in
+            [("10.0.0.5/24", 5, true), ("10.0.0.5/24", 600, false), ("10.0.0.9/24", 5, false)]
+        {
+            let begun = std::time::SystemTime::now();
+            let mut stays = super::super::stays::Stays::default();
+            stays.begin(room, &hidden, &survey_at("10.0.0.5/24"), begun);
+            stays.renew(&survey_at(address), begun + Duration::from_secs(seconds));
+            assert_eq!(stays.has(room, &hidden), goes_on, "{address} after {seconds} s");
+        }
+    }
+
+    #[test]
+    fn hidden_gateway_matches_only_the_homes_of_earlier_releases() {
+        let without_gateway = network(None, "10.0.0.0/24");
+        let hidden = NetworkId { is_gateway_hidden: true, ..without_gateway.clone() };
+        let mut stored_now = crate::account::homes::PublicRoom::default();
+        stored_now.add_surveyed_home(&without_gateway);
+        assert!(stored_now.is_home(&without_gateway) && !stored_now.is_home(&hidden));
+        let mut stored_before = crate::account::homes::PublicRoom::default();
+        stored_before.homes.push(without_gateway);
+        assert!(stored_before.is_home(&hidden));
     }
 
     #[test]

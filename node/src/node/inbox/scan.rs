@@ -237,7 +237,12 @@ impl Scan<'_> {
         end: Position,
     ) -> Result<(), RoomError> {
         let chosen = self.choose(&candidates, progress);
-        let (lines, present_roots) = self.read_with_roots(&chosen).await?;
+        let (mut lines, mut present_roots) = self.read_with_roots(&chosen).await?;
+        let follows_more_threads = self.follow_mentions(&lines);
+        if follows_more_threads {
+            // The replies after a mention concern the user now.
+            (lines, present_roots) = self.read_with_roots(&chosen).await?;
+        }
         let mut undecided = Vec::new();
         let mut joined_ms = 0;
         let mut news_start = NewsStart::default();
@@ -288,6 +293,21 @@ impl Scan<'_> {
         self.has_news |= !added.is_empty();
         self.notify(unread, &added);
         Ok(())
+    }
+
+    /// Makes a person follow the threads in which these lines mention them. Returns whether any of those is new. A profile
+    /// that only scripts use follows nothing by itself.
+    fn follow_mentions(&self, lines: &[Line]) -> bool {
+        if !self.scanner.notifies.load(Ordering::Relaxed) {
+            return false;
+        }
+        let mut is_any_new = false;
+        for line in lines.iter().filter(|line| line.concern == Some(Concern::Mention) && !line.future) {
+            if let Some(root) = line.thread {
+                is_any_new |= self.scanner.state.follow_from_mention(self.room.name(), root, line.key);
+            }
+        }
+        is_any_new
     }
 
     /// Queues notifications of unread lines. `added` has the keys that the inbox did not have before.

@@ -42,8 +42,11 @@ impl Inbox {
         let room = self.rooms.require(room)?;
         let ends = ThreadEnds::of(&room, of).await?;
         let level = self.thread_level(&room, ends.root);
+        let is_mentioned = self.state.read().first_mention(room.name(), ends.root).is_some();
         let following = match level {
-            ThreadLevel::Normal => ends.is_begun_by_user || Box::pin(room.has_replied_in(ends.root)).await?,
+            ThreadLevel::Normal => {
+                ends.is_begun_by_user || is_mentioned || Box::pin(room.has_replied_in(ends.root)).await?
+            }
             ThreadLevel::Followed => true,
             ThreadLevel::Muted => false,
         };

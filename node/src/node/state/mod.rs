@@ -154,6 +154,11 @@ impl UserState {
         });
     }
 
+    /// Makes the user follow a thread from a reply on, which mentions them. Returns whether that is new.
+    pub(super) fn follow_from_mention(&self, room: &RoomName, root: Key, reply: Key) -> bool {
+        self.saved.edit(|stored| stored.encounters.entry(room.clone()).or_default().note_mention(root, reply))
+    }
+
     fn note_advance(&self, room: &RoomName, passed: RangeInclusive<Key>) {
         let mut advances = self.advances();
         advances.truncate(MAX_REMEMBERED_ADVANCES - 1);
@@ -215,9 +220,7 @@ impl UserState {
 
 /// Whether a line is late, and has arrived after a time.
 fn came_late_after(line: &Line, time_ms: u64) -> bool {
-    let Some(delay) = line.delay else { return false };
-    let arrived_ms = u128::from(line.key.time.millis()) + delay.as_millis();
-    arrived_ms > u128::from(time_ms)
+    line.delayed_arrival_ms().is_some_and(|arrived_ms| arrived_ms > time_ms)
 }
 
 impl Node {

@@ -68,12 +68,17 @@ pub(super) async fn fold(
         line.folded = folded.is_some_and(|replies| replies.contains(&line.key));
         let first_own_in_thread = line.thread.and_then(|root| first_own_lines.get(&root));
         let follows_own_line = first_own_in_thread.is_some_and(|own| *own < line.key);
+        let stored = shared.state.read();
         let thread_level = match line.thread {
-            Some(root) => shared.state.read().state.thread_level(&slot.name, root),
+            Some(root) => stored.state.thread_level(&slot.name, root),
             None => ThreadLevel::Normal,
         };
+        let first_mention = line.thread.and_then(|root| stored.first_mention(&slot.name, root));
+        let follows_mention = first_mention.is_some_and(|mention| mention < line.key);
+        line.among_read = stored.encounters.get(&slot.name).is_some_and(|noted| noted.is_among_read(line));
+        drop(stored);
         // Sets whether the line concerns the user.
-        user.judge(line, follows_own_line || thread_level == ThreadLevel::Followed);
+        user.judge(line, follows_own_line || follows_mention || thread_level == ThreadLevel::Followed);
         thread_level.silence(line);
         // A group message cannot be left, so it must not be a way around a block.
         if is_group && account.rooms.standing_of(line.author) == Some(Standing::Blocked) {

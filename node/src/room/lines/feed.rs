@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use distchat_crdt::{Key, Message, RoomName, kind};
 
-use super::{Detail, reader::LineReader, team::RosterView, unlisted, view::View};
+use super::{Detail, late::LateLines, reader::LineReader, team::RosterView, unlisted, view::View};
 use crate::{
     model::{
         event::{Event, Reaction, RoomTopic},
@@ -29,6 +29,7 @@ pub(in crate::room) struct Feed {
     /// The greatest key that any edit, reaction, reply or the like refers to. Newer lines, and so nearly all that arrive,
     /// have none of these, and need no lookup.
     pub(in crate::room) newest_referred_key: Option<Key>,
+    pub(in crate::room) late: LateLines,
 }
 
 /// The updates for the new messages of a commit.
@@ -82,6 +83,7 @@ impl Feed {
             let is_by_non_member = has_non_member && !membership.has(message.author());
             !is_by_non_member || message.kind() == kind::NICK
         };
+        self.late.note(reader, commit);
         let new = self.take_in(reader, commit, messages.iter().copied().filter(is_reported));
         let mut report = CommitReport { new, has_non_member, retires_key, ..CommitReport::default() };
 
@@ -100,6 +102,8 @@ impl Feed {
             let forest = reader.complete(&self.view, &mut report.new.lines, &possible_targets, Detail::Full).await?;
             let mut changed = targets(&messages, |role| role.has_target() && !role.is_line());
             add_replies(reader, &revised, &mut changed).await?;
+            // A file in a thread may arrive after its reply.
+            changed.extend(report.new.lines.iter().filter_map(|line| line.attached_to));
             changed.retain(|key| !is_new(key));
             report.changes = if needs_reload { vec![Change::Reload] } else { self.changes(reader, changed).await? };
 

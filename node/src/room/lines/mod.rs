@@ -4,11 +4,13 @@
 //! and reports how the lines change. Both take what a kind means from [`crate::model::kinds`]. A [`span`] reads a room that has
 //! several parts.
 
+mod attachments;
 mod attention;
 pub(super) mod cuts;
 pub(super) mod feed;
 mod folds;
 pub(super) mod hidden;
+pub(super) mod late;
 pub(super) mod reader;
 pub(super) mod span;
 pub(super) mod team;

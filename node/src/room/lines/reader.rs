@@ -51,7 +51,7 @@ impl<'a> LineReader<'a> {
     }
 
     /// Reads lines with only their edits, retractions and hides.
-    async fn bare_lines(&self, view: &View, page: Page) -> Result<Vec<Line>, StoreError> {
+    pub(super) async fn bare_lines(&self, view: &View, page: Page) -> Result<Vec<Line>, StoreError> {
         let mut stored = self.slot.store.lines(self.slot.number, page, self.horizon).await?;
         let expired = self.slot.access.expired_through();
         stored.retain(|line| self.slot.access.admits(&line.author) && line.key > expired);
@@ -80,7 +80,7 @@ impl<'a> LineReader<'a> {
         Ok(revisions.into_values().collect())
     }
 
-    /// Adds quotes, *annotations* (reactions and pins), threads, mentions and the node's [`Overlay`](super::Overlay).
+    /// Adds quotes, *annotations* (reactions and pins), attachments, threads, mentions and the node's [`Overlay`](super::Overlay).
     /// `targets` has the keys of the lines that may have annotations or replies. Returns the threads that were walked.
     pub(super) async fn complete(
         &self,
@@ -107,6 +107,7 @@ impl<'a> LineReader<'a> {
             quoted.sort_by_key(|line| line.key);
         }
         fold_quotes(self.slot, self.shared, lines, quoted);
+        Box::pin(super::attachments::fold(self, view, lines)).await?;
         Box::pin(super::attention::fold(self, Some(view), lines, targets, detail)).await
     }
 

@@ -47,12 +47,12 @@ impl RoomTask {
             self.post_queued().await?;
         }
         match command {
-            RoomCommand::Post { kind, bodies, must_leave_space, poster } => {
-                if must_leave_space && let Some(why) = self.why_crowding(&bodies).await? {
+            RoomCommand::Post { posts, must_leave_space, poster } => {
+                if must_leave_space && let Some(why) = self.why_crowding(&posts).await? {
                     poster.reply.send(Err(why)).ok();
                     return Ok(());
                 }
-                self.queue_posts(kind, bodies, poster);
+                self.queue_posts(posts, poster);
             }
             RoomCommand::PostAs { signer, prev, kind, body, poster } => {
                 let clock = self.replica.clock(self.shared.now());

@@ -13,9 +13,9 @@ use distchat_crdt::{
 };
 use tokio::sync::watch;
 
-use super::{RoomTask, posters::Posters, status::InputOrigin, tickets::Waiter};
+use super::{RoomTask, posters::Posters, tickets::Waiter};
 use crate::{
-    model::{error::RoomError, kinds::KindRole},
+    model::{error::RoomError, kinds::KindRole, update::trace::Transfer},
     room::{RoomFailure, slot::Reply},
     store::{CommitJob, StoreError},
 };
@@ -165,8 +165,8 @@ impl Commits {
         self.last
     }
 
-    pub(super) fn note_origin(&mut self, origin: &InputOrigin) {
-        self.last_arrival_is_gossip = matches!(origin, InputOrigin::Gossip);
+    pub(super) fn note_transfer(&mut self, transfer: Transfer) {
+        self.last_arrival_is_gossip = transfer == Transfer::Gossip;
     }
 
     /// Whether only a few frames of gossip wait for the disk. The room then goes on taking input, so that the frames of

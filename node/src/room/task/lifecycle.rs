@@ -26,7 +26,7 @@ use super::{
 use crate::{
     room::{
         RoomContext, RoomFailure,
-        lines::{feed::Feed, view::View},
+        lines::{feed::Feed, late::LateLines, view::View},
         own_posts::OwnPosts,
         sleep::{Asleep, Resumed},
         slot::{RoomCommand, RoomMailbox, Slot},
@@ -61,7 +61,7 @@ impl RoomTask {
             posts: PostQueue::default(),
             replica,
             commits,
-            feed: Feed { view, newest_referred_key: None },
+            feed: Feed { view, newest_referred_key: None, late: LateLines::default() },
             tickets: Tickets::default(),
             reads: FuturesUnordered::new(),
             synced: resumed.synced,

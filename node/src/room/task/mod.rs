@@ -26,6 +26,7 @@ mod posts;
 mod receipts;
 mod status;
 mod tickets;
+mod trace;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -43,7 +44,7 @@ use self::{
     pausing::Pause,
     posters::Posters,
     posts::PostQueue,
-    status::{InputOrigin, Introduction},
+    status::Introduction,
     tickets::Tickets,
 };
 use super::{
@@ -182,10 +183,14 @@ impl RoomTask {
     async fn give_to_replica(&mut self, input: Input) -> Result<(), RoomFailure> {
         // A team's room takes nothing in until its peers have confirmed who the members are.
         self.shared.await_clearance(&self.slot).await;
-        let origin = InputOrigin::of(&input);
+        let transfer = trace::transfer_of(&input);
+        let traced = self.begin_trace(&input);
         let held_before = self.replica.room().index().len();
         let outputs = self.replica.handle(self.shared.now(), input);
-        self.note_arrivals(origin, held_before);
+        self.note_arrivals(transfer, held_before);
+        if let Some(traced) = traced {
+            self.trace(&traced, &outputs);
+        }
         self.perform(outputs, None).await
     }
 

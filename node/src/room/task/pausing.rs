@@ -6,7 +6,7 @@ use tokio::sync::watch;
 use super::RoomTask;
 use crate::{
     model::{error::RoomError, event::Event, private::Standing},
-    room::{RoomFailure, access::REQUEST_LIMIT, posting::MESSAGE_OVERHEAD},
+    room::{RoomFailure, access::REQUEST_LIMIT, posting::MESSAGE_OVERHEAD, slot::KindAndBody},
     store::StoreError,
 };
 
@@ -96,10 +96,10 @@ impl RoomTask {
 
     /// Returns an error if these bodies would crowd out other authors: the last tenth of a room is closed to a user who
     /// has written more than half of it.
-    pub(super) async fn why_crowding(&mut self, bodies: &[Vec<u8>]) -> Result<Option<RoomError>, RoomFailure> {
+    pub(super) async fn why_crowding(&mut self, posts: &[KindAndBody]) -> Result<Option<RoomError>, RoomFailure> {
         let weight = |body: &Vec<u8>| (body.len() + MESSAGE_OVERHEAD) as u64;
         let queued: u64 = self.posts.bodies().map(weight).sum();
-        let new: u64 = bodies.iter().map(weight).sum();
+        let new: u64 = posts.iter().map(|(_, body)| weight(body)).sum();
         let size_before = self.pause.bytes + queued;
         let size_after = size_before + new;
         let limit = self.shared.room_limit;

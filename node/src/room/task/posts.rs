@@ -10,11 +10,11 @@ use crate::{
         kinds::{self, KindRole},
         post::{MAX_TOKENS, Post, PostToken},
     },
-    room::{RoomFailure, slot::Poster},
+    room::{
+        RoomFailure,
+        slot::{KindAndBody, Poster},
+    },
 };
-
-/// A post as [`Input::Say`] takes it.
-type KindAndBody = (u32, Vec<u8>);
 
 #[derive(Default)]
 pub(super) struct PostQueue {
@@ -45,8 +45,8 @@ impl PostQueue {
         self.queued.iter().map(|post| &post.body)
     }
 
-    fn push(&mut self, kind: u32, bodies: Vec<Vec<u8>>, poster: Poster) {
-        self.queued.extend(bodies.into_iter().map(|body| QueuedPost { kind, body, poster: None }));
+    fn push(&mut self, posts: Vec<KindAndBody>, poster: Poster) {
+        self.queued.extend(posts.into_iter().map(|(kind, body)| QueuedPost { kind, body, poster: None }));
         if let Some(last) = self.queued.last_mut() {
             last.poster = Some(poster);
         }
@@ -71,14 +71,14 @@ impl PostQueue {
 
 impl RoomTask {
     /// Queues a caller's posts, after the user's display name if the room lacks it.
-    pub(super) fn queue_posts(&mut self, kind: u32, bodies: Vec<Vec<u8>>, poster: Poster) {
+    pub(super) fn queue_posts(&mut self, posts: Vec<KindAndBody>, poster: Poster) {
         let name_chosen_at_ms = self.shared.state.read().named_ms;
         let name_may_be_new = self.introduction.take_name_change(name_chosen_at_ms);
-        let posts_name = matches!(KindRole::of(kind), KindRole::Name);
+        let posts_name = posts.iter().any(|(kind, _)| matches!(KindRole::of(*kind), KindRole::Name));
         if name_may_be_new && !posts_name {
             self.queue_own_nick();
         }
-        self.posts.push(kind, bodies, poster);
+        self.posts.push(posts, poster);
     }
 
     fn queue_own_nick(&mut self) {

@@ -5,12 +5,12 @@ use std::sync::PoisonError;
 use distchat_crdt::{
     AuthorId, Fingerprint, Key,
     clock::{Clock, Now},
-    sync::{Input, Peer, SyncState},
+    sync::{Peer, SyncState},
 };
 
 use super::{RoomTask, peers::peer_id};
 use crate::{
-    model::{event::Event, private::gap::Coverage},
+    model::{event::Event, private::gap::Coverage, update::trace::Transfer},
     room::slot::{RoomPeer, Status},
     store::Frontier,
 };
@@ -34,23 +34,6 @@ impl Introduction {
     pub(super) fn take_name_change(&mut self, name_chosen_at_ms: u64) -> bool {
         let previous = self.name_chosen_at_ms.replace(name_chosen_at_ms);
         previous != Some(name_chosen_at_ms)
-    }
-}
-
-/// How the messages in an input have reached this node.
-pub(super) enum InputOrigin {
-    Gossip,
-    AntiEntropy,
-    Import,
-}
-
-impl InputOrigin {
-    pub(super) fn of(input: &Input) -> Self {
-        match input {
-            Input::Frame { .. } => Self::Gossip,
-            Input::Import { .. } => Self::Import,
-            _ => Self::AntiEntropy,
-        }
     }
 }
 
@@ -99,16 +82,16 @@ impl RoomTask {
     }
 
     /// Notes how the messages have come that the room has gained since it held `held_before`, and counts them.
-    pub(super) fn note_arrivals(&mut self, origin: InputOrigin, held_before: u64) {
+    pub(super) fn note_arrivals(&mut self, transfer: Transfer, held_before: u64) {
         let new = self.replica.room().index().len() - held_before;
         if new == 0 {
             return;
         }
-        self.commits.note_origin(&origin);
-        match origin {
-            InputOrigin::Gossip => self.slot.statistics.send_modify(|counts| counts.by_gossip += new),
-            InputOrigin::AntiEntropy => self.slot.statistics.send_modify(|counts| counts.by_anti_entropy += new),
-            InputOrigin::Import => {}
+        self.commits.note_transfer(transfer);
+        match transfer {
+            Transfer::Gossip => self.slot.statistics.send_modify(|counts| counts.by_gossip += new),
+            Transfer::AntiEntropy => self.slot.statistics.send_modify(|counts| counts.by_anti_entropy += new),
+            Transfer::Import => {}
         }
     }
 
