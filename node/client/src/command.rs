@@ -93,6 +93,10 @@ pub enum Command {
     Home(homes::HomeAction),
     /// Go to a [new room](homes::new_room) for the people on this network.
     NewRoomHere,
+    /// Stop the network for an experiment, or restore it.
+    Offline(bool),
+    /// Turn the showing of traces on or off. `None` toggles it.
+    Trace(Option<bool>),
 
     Private(private::PrivateAction),
     Team(Box<team::TeamAction>),
@@ -195,7 +199,7 @@ impl Command {
                 private::PrivateAction::Invite(_) | private::PrivateAction::Remove { confirmed: true, .. },
             )
             | Self::Agreed(Agreed::Removal(_))
-            | Self::File(files::FileAction::Share(_)) => true,
+            | Self::File(files::FileAction::Share { .. }) => true,
             _ => false,
         }
     }
@@ -207,7 +211,7 @@ impl Command {
             Self::Post(_)
                 | Self::Leave(None)
                 | Self::Home(homes::HomeAction::Add { .. } | homes::HomeAction::Admit(_))
-                | Self::File(files::FileAction::Share(_))
+                | Self::File(files::FileAction::Share { .. })
                 | Self::Private(private::PrivateAction::Invite(Some(_)))
                 | Self::Private(private::PrivateAction::Via(None, Via::Set(_) | Via::Answer { .. }))
         );

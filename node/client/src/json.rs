@@ -440,6 +440,8 @@ pub(crate) fn render(report: &Report) -> Vec<OutputLine> {
         Report::TeamExported(summary) => Object::TeamExported(summary),
         Report::Question(question) => return question.text.lines().map(notice).collect(),
         Report::Notice(text) => return vec![notice(text)],
+        // `/trace` is refused where the output is JSON.
+        Report::Trace { .. } => return Vec::new(),
         Report::Error { code, message } => Object::Error { code, message },
     };
     vec![encode(&object)]

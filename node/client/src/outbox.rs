@@ -143,7 +143,11 @@ impl Outbox {
     }
 
     /// Gives other nodes this long to get the messages and small files that were sent. `awaited` may take longer.
+    /// Offline, there is nobody to wait for.
     pub fn linger(&self, time: Duration, awaited: deposit::AwaitedDeposits) -> BoxFuture<'static, ()> {
+        if self.node.is_offline() {
+            return std::future::ready(()).boxed();
+        }
         let files = tokio::time::timeout(time, self.transfers.handed_over(&self.node));
         let messages = session::linger(self.node.clone(), time, session::Keeper::MemberOrRelay);
         let deposits = deposit::finish_all(self.node.clone(), time, awaited).boxed();

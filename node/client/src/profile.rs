@@ -73,6 +73,11 @@ pub fn name_notice(login: Option<&str>, author: AuthorId) -> String {
     }
 }
 
+/// Says that another person in the room has the user's name.
+pub fn taken_name_notice(nick: &str) -> String {
+    format!("the name {nick} is taken here: /nick NAME changes yours")
+}
+
 /// Whether the user may have no name for the readers of a room. This is cheap.
 pub fn may_lack_name(node: &Client, room: &RoomName) -> bool {
     // Nobody else reads the user's notes.
@@ -125,7 +130,7 @@ pub async fn mute(room: &Room, who: Option<&str>, muted: bool) -> Result<Report,
     let state = node.profile_state().await?;
     let Some(who) = who else {
         let nick = |author| members.iter().find(|member| member.author == author).map_or("", |member| &member.nick);
-        let names = state.muted(room.name()).map(|author| format!("{}·{}", nick(author), author.short()));
+        let names = state.muted(room.name()).map(|author| format!("{}#{}", nick(author), author.short()));
         let list = names.reduce(|list, name| format!("{list}, {name}"));
         return Ok(Report::Notice(format!("muted here: {}", list.as_deref().unwrap_or("nobody"))));
     };
@@ -231,7 +236,7 @@ mod tests {
             (Some("old"), true, "old's messages are hidden now"),
             (Some("@New"), true, "that changes nothing"),
             (Some("new"), true, "that changes nothing"),
-            (None, true, &format!("muted here: new·{renamed}")),
+            (None, true, &format!("muted here: new#{renamed}")),
             (Some(&twin.to_uppercase()), true, "hidden now"),
             (Some(&twin), false, "shown again"),
         ] {

@@ -9,7 +9,7 @@ use distchat_node::bundle::Tally;
 use distchat_node::{
     AuthorId, Change, Contact, Counters, Event, FarPeer, FingerprintInfo, Found, Imported, InboxItem, Invitation, Key,
     Line, Member, MessageId, Multiaddr, NotifyLevel, Page, PeerInfo, Receipt, Remembered, Revision, RoomInfo, RoomName,
-    RoomState, RoomTopic, RoomUsage, Thread, Update,
+    RoomState, RoomTopic, RoomUsage, Thread, Trace, Update,
 };
 use serde::Serialize;
 
@@ -81,6 +81,8 @@ pub enum Report {
     Addresses(Vec<Remembered>),
     /// What the rooms take on disk.
     Usage(Vec<RoomUsage>),
+    /// How messages have come.
+    Trace { room: RoomName, trace: Trace },
     /// The counters of the network.
     Counters(Counters),
     /// Who is in a room, and who was.
@@ -197,9 +199,15 @@ impl Report {
             Update::Replaced { room, old } => Self::Private(PrivateReport::Replaced { room, old }),
             Update::Shared { room, file } => Self::File(FileReport::Arrived { room, file: *file }.into()),
             Update::Transfer { room, status } => Self::File(FileReport::Transfer { room, status: *status }.into()),
+            Update::Reached { address } => Self::Notice(reached(&address)),
             _ => return None,
         })
     }
+}
+
+/// Returns the notice that `/connect` has succeeded.
+pub fn reached(address: &Multiaddr) -> String {
+    format!("connected to {address}")
 }
 
 /// What a user must know who edits or deletes a line.

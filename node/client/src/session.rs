@@ -6,6 +6,7 @@ use std::time::Duration;
 use distchat_node::{ProfileState, RoomInfo, RoomName, RoomRelay};
 
 use super::execute::{self, Outcome};
+use super::homes::new_room;
 use super::private::via::mailbox;
 use super::report::Report;
 use super::rpc::Client;
@@ -45,6 +46,19 @@ impl SessionOptions {
     /// Returns the rooms in which a person begins: those given, or else those joined, or else the default ones.
     pub fn first_rooms(&self, state: &ProfileState) -> Vec<RoomName> {
         if self.rooms_are_given || state.joined.is_empty() { self.rooms.clone() } else { state.joined.clone() }
+    }
+
+    /// If a person has left the first of these rooms for a [new one](new_room) on this network, puts that first, so that they
+    /// meet the others there again. Returns the notice about that.
+    pub async fn resume_new_room(&mut self, node: &Client, state: &ProfileState) -> Option<String> {
+        let given = self.rooms.first()?.clone();
+        let new = new_room::joined_here(node, &given, &state.joined).await?;
+        if self.rooms.contains(&new) {
+            return None;
+        }
+        let notice = format!("you are in {new}, as last time on this network; /join {given} goes to your own {given}");
+        self.rooms.insert(0, new);
+        Some(notice)
     }
 }
 

@@ -102,7 +102,7 @@ pub const COMMANDS: &[Slash] = &[
         Ok(Command::Private(PrivateAction::Message { to, is_marked: who.starts_with('@'), text }))
     }),
     slash("/share PATH", "share files or a folder; a caption may follow", |arg| {
-        Ok(Command::File(files::FileAction::Share(arg.required("a path")?.into())))
+        Ok(Command::File(files::FileAction::Share { text: arg.required("a path")?.into(), thread: None }))
     }),
     slash("/get [NAME]", "save files: these, --all, the selected or newest", |arg| {
         Ok(Command::File(files::FileAction::Get(arg.optional().map(Into::into))))
@@ -201,6 +201,7 @@ pub const COMMANDS: &[Slash] = &[
         Ok(Command::Explain(format!("{} {how}", devices::RETIRING.lines().next().unwrap_or_default())))
     }),
     slash("/rooms", "list the open rooms", |arg| arg.none(Command::Rooms)),
+    slash("/list", "list your rooms, and those that others are in", |arg| arg.none(Command::Catalogue)),
     slash("/usage", "show what each room takes on disk, and who wrote it", |arg| arg.none(Command::Usage)),
     slash("/peers", "list the connected computers", |arg| arg.none(Command::Peers(None))),
     slash("/counters", "show network counters: received, dropped, refused", |arg| arg.none(Command::Counters)),
@@ -226,12 +227,11 @@ pub const COMMANDS: &[Slash] = &[
     slash("/nick NAME", "change the name shown beside your messages", |arg| {
         Ok(Command::Nick(arg.required("a name")?.into()))
     }),
-    slash("/typing [on|off]", "show or hide who is typing, including you", |arg| {
-        match &*arg.text.to_ascii_lowercase() {
-            "" => Ok(Command::Typing(None)),
-            word @ ("on" | "off") => Ok(Command::Typing(Some(word == "on"))),
-            _ => Err(format!("`{}` is neither on nor off", arg.text)),
-        }
+    slash("/typing [on|off]", "show or hide who is typing, including you", |arg| arg.on_or_off().map(Command::Typing)),
+    slash("/offline", "disconnect from everybody, as an experiment", |arg| arg.none(Command::Offline(true))),
+    slash("/online", "connect again after /offline", |arg| arg.none(Command::Offline(false))),
+    slash("/trace [on|off]", "show how each message came: gossip or anti-entropy", |arg| {
+        arg.on_or_off().map(Command::Trace)
     }),
     slash("/crash [ROOM]", "crash a room on purpose, to see it restart", |arg| {
         arg.optional().map(room).transpose().map(Command::Crash)
@@ -250,7 +250,8 @@ pub const COMMANDS: &[Slash] = &[
 ];
 
 /// The commands for finding faults. The help lists them, but the page does not suggest them.
-const DIAGNOSTICS: &[&str] = &["/counters", "/crash", "/fingerprint", "/peers", "/restart"];
+const DIAGNOSTICS: &[&str] =
+    &["/counters", "/crash", "/fingerprint", "/offline", "/online", "/peers", "/restart", "/trace"];
 
 /// The names that people know from other chats.
 const ALIASES: &[(&str, &str)] = &[
@@ -265,6 +266,15 @@ const ALIASES: &[(&str, &str)] = &[
     ("/upload", "/share"),
     ("/save", "/get"),
     ("/?", "/help"),
+];
+
+/// Commands of IRC that have no equal here, each with what its user should know.
+const EXPLAINED: &[(&str, &str)] = &[
+    ("/whois", "/who lists the members with their keys, and /verify WHO shows a code that proves who somebody is"),
+    (
+        "/clear",
+        "a chat always shows its room's history; /delete deletes a message of yours, and /leave closes the room",
+    ),
 ];
 
 impl Slash {
@@ -308,6 +318,14 @@ impl<'a> Argument<'a> {
                 Err(format!("`{id}` is not 4 or more digits of a message's id"))
             }
             id => Ok(id.map(str::to_ascii_lowercase)),
+        }
+    }
+
+    fn on_or_off(&self) -> Result<Option<bool>, String> {
+        match &*self.text.to_ascii_lowercase() {
+            "" => Ok(None),
+            word @ ("on" | "off") => Ok(Some(word == "on")),
+            _ => Err(format!("`{}` is neither on nor off", self.text)),
         }
     }
 
@@ -438,7 +456,9 @@ fn parse(text: &str) -> Result<Command, Problem> {
     let (word, rest) = text.split_once(char::is_whitespace).unwrap_or((text, ""));
     let name = format!("/{}", word.to_ascii_lowercase());
     let Some(slash) = Slash::named(&name) else {
-        let message = format!("there is no command {name}; /help lists them, and // starts a message with a slash");
+        let explained = EXPLAINED.iter().find(|(known, _)| *known == name);
+        let advice = explained.map_or("/help lists them, and // starts a message with a slash", |(_, advice)| advice);
+        let message = format!("there is no command {name}; {advice}");
         return Err(Problem::new("unknown-command", message));
     };
     let parsed = (slash.parse)(Argument { name: &name, text: rest.trim() });
@@ -470,6 +490,11 @@ pub fn with_emoji(mut post: Post) -> Post {
         *text = emoji::expand(text);
     }
     post
+}
+
+/// Returns the text of a reply that says what its author does. An action itself cannot be a reply.
+pub fn action_as_text(action: &str) -> String {
+    format!("_{action}_")
 }
 
 /// Reads what follows `/team`. Without a room and an id, `hide` is about the selected message.

@@ -6,6 +6,7 @@ pub mod inbox;
 mod network;
 pub(crate) mod plural;
 pub mod route;
+pub mod trace;
 pub mod unlisted;
 mod usage;
 mod wording;
@@ -17,7 +18,7 @@ use std::collections::{BTreeSet, HashMap};
 
 use distchat_node::{
     AuthorId, ByteSize, Counters, Event, FarPeer, Found, Imported, Key, Line, Member, Page, PeerId, PeerInfo, RoomName,
-    RoomState,
+    RoomState, Trace,
 };
 
 use self::fold::{FutureLines, RecentlyShown, name};
@@ -276,6 +277,9 @@ impl TextView {
                 data(&format!("{}  worked {worked}, expires {expires}", known.address))
             })),
             Report::Counters(counters) => Self::counters(counters, &mut lines),
+            Report::Trace { room, trace } => {
+                lines.extend(self.trace(trace).map(|text| notice(&format!("{room}: {text}"))));
+            }
             Report::Inbox(listed) => lines.extend(inbox::rows(self, listed)),
             Report::InboxRead => lines.push(notice("all messages in your inbox are marked as read")),
             Report::Thread { thread, .. } => lines.extend(inbox::thread(self, thread)),
@@ -329,6 +333,17 @@ impl TextView {
         if verified.untold > 0 {
             lines.push(error(&format!("{room}: {}", count(verified.untold, "more problem"))));
         }
+    }
+
+    fn trace(&self, trace: &Trace) -> Option<String> {
+        let name = |author: &Option<AuthorId>| author.map(|author| self.who(author));
+        Some(match trace {
+            Trace::Arrived { lines, by, from } => {
+                format!("{} {}", count(lines.len() as u64, "message"), trace::route(*by, name(from).as_deref()))
+            }
+            Trace::Repaired { with, received, sent } => trace::repair(name(with).as_deref(), *received, *sent),
+            _ => return None,
+        })
     }
 
     fn counters(counters: &Counters, lines: &mut Vec<OutputLine>) {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crossterm::event::Event;
-use distchat_client::files::deposit::{self, AwaitedDeposits};
+use distchat_client::files::deposit::AwaitedDeposits;
 use distchat_client::memory::{Memory, MemoryWriter};
 use distchat_client::notify::desktop::{Desktop, Notify};
 use distchat_client::outbox::{Finished, Outbox};
@@ -161,6 +161,9 @@ impl Chat {
         if let Some(state) = self.answer(IoRequest::LoadState).await {
             self.app.done(state);
         }
+        if let Some(notice) = self.options.session.resume_new_room(&self.node, &self.app.node.state).await {
+            self.app.notice(&notice);
+        }
         // The room on the screen is shown before the others are opened: there may be thousands.
         let first = self.app.begin(&self.options.session).into_iter().collect();
         let nick = self.options.session.nick.clone();
@@ -209,7 +212,7 @@ impl Chat {
             () = self.signals.recv() => return Ok(Flow::Quit),
             key = self.keys.next(), if takes_keys => {
                 let Some(key) = key else { return Ok(Flow::Quit) };
-                self.input(key?)?;
+                self.input(key?).await?;
                 next_frame = Some(Instant::now());
             }
             Some(()) = OptionFuture::from(frame) => {
@@ -284,7 +287,7 @@ impl Chat {
 
     fn handle_events(&mut self, first: Notification) {
         let begun = Instant::now();
-        self.app.node.capabilities = self.node.capabilities();
+        self.refresh_node_facts();
         self.handle_event(first);
         // Tokio's cooperative budget would end the batch much too early. If the events end here, the next step notices.
         while let Some(Some(event)) = tokio::task::unconstrained(self.events.next()).now_or_never() {
@@ -294,6 +297,12 @@ impl Chat {
             }
         }
         self.events_due = Instant::now() + GATHER_TIME;
+    }
+
+    fn refresh_node_facts(&mut self) {
+        self.app.node.capabilities = self.node.capabilities();
+        self.app.node.is_offline = self.node.is_offline();
+        self.app.node.is_tracing = self.node.is_tracing();
     }
 
     fn handle_event(&mut self, notification: Notification) {
@@ -327,6 +336,7 @@ impl Chat {
     /// Updates the state of rooms and peers. If there are very many rooms, only the current one is updated for each
     /// frame.
     fn refresh_status(&mut self) {
+        self.refresh_node_facts();
         let now = clock::now_millis();
         if self.app.rooms.len() <= FEW_ROOMS || self.rooms_updated_at.elapsed() >= ROOMS_INTERVAL {
             self.rooms_updated_at = Instant::now();
@@ -351,10 +361,15 @@ impl Chat {
         self.app.done(done);
     }
 
-    fn input(&mut self, input: TerminalInput) -> std::io::Result<()> {
+    async fn input(&mut self, input: TerminalInput) -> std::io::Result<()> {
         match input {
             TerminalInput::Event(event) => return self.terminal_event(event),
             TerminalInput::Resized => return self.resized(),
+            TerminalInput::Stop => self.screen.stop_process().await?,
+            TerminalInput::Continued => {
+                self.screen.take_again().await?;
+                return self.resized();
+            }
             TerminalInput::Background(choice) if self.options.theme == ThemeChoice::Auto => {
                 self.app.theme = Theme::new(choice)
             }
@@ -466,7 +481,7 @@ impl Chat {
         let _ = self.draw();
         // If this takes too long, the node must still be stopped.
         let _ = tokio::time::timeout(STOP_TIMEOUT, self.drain_outbox()).await;
-        let left_behind = deposit::left_behind(&self.node).await;
+        let warnings = parting::warnings(&self.node).await;
         let positions = self.app.unsaved_positions().into_iter().map(|change| self.node.change_state(change));
         // Positions are only a convenience, and the node may hang.
         let saving = tokio::time::timeout(SAVE_TIMEOUT, futures::future::join_all(positions));
@@ -485,7 +500,7 @@ impl Chat {
             log.finish().await;
         }
         self.screen.close().await;
-        parting::warn_of(left_behind).await;
+        parting::warn(warnings).await;
     }
 
     /// Carries out what was typed before the user left. Its room may not even be open yet. A message that cannot be sent

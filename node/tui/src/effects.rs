@@ -1,16 +1,19 @@
 //! Carries out the requests of the chat, with the library.
 
+use std::collections::BTreeSet;
+
 use distchat_client::devices::old_key;
 use distchat_client::execute::Outcome;
 use distchat_client::files::paths;
 use distchat_client::rpc::{Client, Problem};
 use distchat_client::{nearby, search, session};
-use distchat_node::{FoldedPage, Key, Page, RoomError, RoomName, Thread, ThreadPage};
+use distchat_node::{Key, Page, RoomError, RoomName, Thread, ThreadPage};
 
 use super::app::IoRequest;
 use super::app::done::EffectResult;
 use super::lists;
 use super::room::Fetched;
+use super::transcript::folds::may_fold;
 use super::transcript::{Load, Loaded};
 
 /// How many members of a room are fetched.
@@ -131,27 +134,31 @@ pub(super) async fn answer(node: Client, current: Option<RoomName>, request: IoR
 async fn lines(node: &Client, name: &RoomName, load: Load, horizon: Key) -> Result<Loaded, Problem> {
     let room = node.room(name).ok_or_else(|| RoomError::Left(name.clone()))?;
     let before = async |key: Key, count: usize| {
-        let FoldedPage { lines, roots, more, .. } = room.folded_lines(Page::Before(key, count)).await?;
-        Ok::<_, Problem>(Loaded { from_start: !more, to_end: false, lines, roots })
+        let lines = room.lines(Page::Before(key, count)).await?;
+        Ok::<_, Problem>(Loaded { from_start: lines.len() < count, lines, ..Loaded::default() })
     };
     let after = async |key: Key, count: usize| {
-        let FoldedPage { mut lines, roots, more, .. } = room.folded_lines(Page::After(key, count)).await?;
-        let reaches_future = lines.last().is_some_and(|line| line.key >= horizon);
+        let mut lines = room.lines(Page::After(key, count)).await?;
         lines.retain(|line| line.key < horizon);
-        Ok::<_, Problem>(Loaded { from_start: false, to_end: !more || reaches_future, lines, roots })
+        Ok::<_, Problem>(Loaded { to_end: lines.len() < count, lines, ..Loaded::default() })
     };
-    match load {
-        Load::Newest(count) => Ok(Loaded { to_end: true, ..before(horizon, count).await? }),
-        Load::Before(key, count) => before(key, count).await,
-        Load::After(key, count) => after(key, count).await,
+    let mut loaded = match load {
+        Load::Newest(count) => Loaded { to_end: true, ..before(horizon, count).await? },
+        Load::Before(key, count) => before(key, count).await?,
+        Load::After(key, count) => after(key, count).await?,
         Load::Around(key, count) => {
             let mut above = before(key.next(), count).await?;
             let below = after(key, count).await?;
             above.lines.extend(below.lines);
-            above.roots.extend(below.roots);
-            Ok(Loaded { to_end: below.to_end, ..above })
+            Loaded { to_end: below.to_end, ..above }
         }
+    };
+    let roots: BTreeSet<Key> =
+        loaded.lines.iter().filter(|line| may_fold(line)).filter_map(|line| line.thread).collect();
+    if !roots.is_empty() {
+        loaded.roots = room.lines(Page::These(roots.into_iter().collect())).await?;
     }
+    Ok(loaded)
 }
 
 /// Loads a part of the thread of the line `key`.

@@ -13,6 +13,7 @@
 mod app;
 mod driver;
 mod effects;
+mod help;
 mod input;
 mod lists;
 mod log;
@@ -23,6 +24,7 @@ mod remembered;
 mod room;
 mod room_list;
 mod room_switch;
+mod targets;
 pub mod terminal;
 #[cfg(test)]
 mod tests;

@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 
 use distchat_client::escape::visible;
+use distchat_node::RoomName;
 
 /// How many notices are kept.
 const MAX_NOTICES: usize = 200;
@@ -18,6 +19,10 @@ pub(super) struct StartHints {
     pub(super) login: Option<String>,
     /// What to say while another chat of the same profile runs the node.
     pub(super) second_window: Option<String>,
+    /// The joined rooms that `--room` has left closed.
+    pub(super) closed_rooms: Vec<RoomName>,
+    /// The name of which the user knows that it is taken.
+    pub(super) kept_name: Option<String>,
 }
 
 impl StartHints {

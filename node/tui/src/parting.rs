@@ -1,4 +1,4 @@
-//! What a user who quits is told about files that the relay does not have.
+//! What a user who quits is told about messages and files that nobody else has.
 
 use std::io::Write;
 use std::time::Duration;
@@ -7,7 +7,6 @@ use distchat_client::escape::visible;
 use distchat_client::files::deposit::{self, words};
 use distchat_client::report::Report;
 use distchat_client::rpc::Client;
-use distchat_node::FileStatus;
 use tokio::time::timeout;
 
 use super::app::done::EffectResult;
@@ -23,10 +22,20 @@ pub(super) async fn explain_wait(node: Client) -> Option<EffectResult> {
     Some(EffectResult::Transfer(vec![Report::Notice(text)]))
 }
 
-/// Warns of these files on stderr. Call it once the terminal is restored, so that the warnings stay on the screen.
-pub(super) async fn warn_of(files: Vec<FileStatus>) {
-    for status in files {
-        let line = format!("* {}\n", visible(&words::parting_warning(&status)));
+/// Returns a warning for what stays on this computer.
+pub(super) async fn warnings(node: &Client) -> Vec<String> {
+    let files = deposit::left_behind(node).await;
+    let mut warnings: Vec<String> = files.iter().map(words::parting_warning).collect();
+    if node.is_offline() {
+        warnings.push("you were offline: others get what you have written when you are online together".to_owned());
+    }
+    warnings
+}
+
+/// Writes warnings to stderr. Call it once the terminal is restored, so that the warnings stay on the screen.
+pub(super) async fn warn(warnings: Vec<String>) {
+    for warning in warnings {
+        let line = format!("* {}\n", visible(&warning));
         let writing = tokio::task::spawn_blocking(move || std::io::stderr().write_all(line.as_bytes()));
         let is_written = matches!(timeout(TIME_LIMIT, writing).await, Ok(Ok(Ok(()))));
         if !is_written {

@@ -45,6 +45,9 @@ impl Remembered {
         if let Some(kept) = self.memory.rooms.get(room.name.as_str()) {
             room.draft.clone_from(&kept.draft);
             room.selected = kept.selected;
+            if !kept.draft.is_empty() {
+                room.targets.lose();
+            }
         }
     }
 

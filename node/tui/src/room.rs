@@ -1,21 +1,23 @@
 //! The chat's state of a room.
 //!
 //! The *reading position* is the key up to which the user has read. The *unread divider* is the rule drawn above new messages.
-//! A *late* line was delayed on its way. It may stand before the reading position, and is unread all the same.
+//! A *delayed* line has come after newer ones. If it stands before the reading position, it is *late*, and unread all the same.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use distchat_node::{
     Key, Line, Member, MessageId, NotifyLevel, ProfileState, RoomInfo, RoomName, RoomRelay, RoomTopic, StateChange,
-    Timestamp, Unread,
+    Timestamp, Trace, Unread,
 };
 
 use super::app::{Effect, IoRequest};
+use super::targets::Targets;
 use super::thread_view::ThreadView;
 use super::transcript::names::MemberNames;
 use super::transcript::notes::{Note, Notes};
-use super::transcript::{Loaded, Transcript};
+use super::transcript::traces::Routes;
+use super::transcript::{Loaded, Transcript, notable_delay};
 
 /// How many messages dated in the future are kept. Further ones are only counted.
 const MAX_FUTURE: usize = 200;
@@ -52,6 +54,7 @@ pub(super) struct RoomView {
     /// Whether the names have to be fetched again, because somebody came, left, or has another name.
     pub(super) names_stale: bool,
     pub(super) notes: Notes,
+    pub(super) routes: Routes,
     /// The rooms that peers are in, while the user is alone in this one.
     pub(super) nearby: Vec<(RoomName, usize)>,
     /// Whether the node has had no peer for long, and no relay, so that `distchat doctor` is suggested.
@@ -81,6 +84,7 @@ pub(super) struct RoomView {
     pub(super) more_future: u64,
     /// The message that a reply or a reaction refers to.
     pub(super) selected: Option<Key>,
+    pub(super) targets: Targets,
     /// Whether the user has asked to leave the room.
     pub(super) is_leaving: bool,
     pub(super) is_silenced: bool,
@@ -99,6 +103,7 @@ impl RoomView {
             names: MemberNames::default(),
             names_stale: true,
             notes: Notes::default(),
+            routes: Routes::default(),
             nearby: Vec::new(),
             suggests_doctor: false,
             relays: None,
@@ -115,6 +120,7 @@ impl RoomView {
             future: BTreeMap::new(),
             more_future: 0,
             selected: None,
+            targets: Targets::default(),
             is_leaving: false,
             is_silenced: false,
             thread: None,
@@ -142,6 +148,24 @@ impl RoomView {
         self.active_transcript().entries().get(&self.selected?).map(|line| &**line)
     }
 
+    /// Returns a line of the open thread, or else of the room's transcript.
+    pub(super) fn line(&self, key: Key) -> Option<&Line> {
+        let line = self.active_transcript().entries().get(&key).or(self.transcript.entries().get(&key))?;
+        Some(line)
+    }
+
+    /// Brings the selection and the default targets up to date. Call it after every input.
+    pub(super) fn update_targets(&mut self, is_typing: bool) {
+        let transcript = self.thread.as_ref().map_or(&self.transcript, |thread| &thread.transcript);
+        // A list of files leads to the file's own line, which is not shown.
+        if let Some(selected) = self.selected
+            && !transcript.entries().contains_key(&selected)
+        {
+            self.selected = transcript.reply_with_file(selected).or(self.selected);
+        }
+        self.targets.update(is_typing, self.selected.is_some(), transcript);
+    }
+
     pub(super) fn close_thread(&mut self) {
         if self.thread.take().is_some() {
             self.selected = None;
@@ -152,6 +176,7 @@ impl RoomView {
     /// Marks all lines for reloading.
     pub(super) fn mark_stale(&mut self) {
         self.transcript.mark_stale();
+        self.targets.stop_waiting();
         if let Some(thread) = &mut self.thread {
             thread.transcript.mark_stale();
             thread.mark_status_stale();
@@ -210,13 +235,23 @@ impl RoomView {
         self.notes.add(place.max(self.transcript.newest().unwrap_or(Key::MIN)), note);
     }
 
+    /// `now` is in milliseconds since 1970.
+    pub(super) fn add_trace(&mut self, trace: Trace, now: u64) {
+        match trace {
+            Trace::Arrived { lines, by, from } => self.routes.add(&lines, by, from),
+            Trace::Repaired { with, received, sent } => self.note(Note::Repaired { with, received, sent }, now),
+            _ => {}
+        }
+    }
+
     /// Takes an answer of the node. `now` is in milliseconds since 1970.
-    pub(super) fn apply_fetched(&mut self, fetched: Fetched, now: u64) {
+    pub(super) fn apply_fetched(&mut self, fetched: Fetched, is_offline: bool, now: u64) {
         match fetched {
             Fetched::Members(members) => {
                 let before = std::mem::replace(&mut self.names, MemberNames::new(members));
                 let is_first_list = before.members().is_empty();
-                if !is_first_list {
+                // Offline, it is the user who has gone.
+                if !is_first_list && !is_offline {
                     for note in Note::changes(&before, &self.names) {
                         self.note(note, now);
                     }
@@ -258,12 +293,18 @@ impl RoomView {
         due
     }
 
+    /// Returns the reading position of a user who has read all that is loaded.
+    fn reading_end(&self) -> Option<Key> {
+        // A mark as unread ends only at the position from before it, which another program may have put at an own line.
+        if self.unread_from.is_some() { self.transcript.newest() } else { self.transcript.reading_end() }
+    }
+
     /// Marks everything that has arrived as read, unless the position is to stay.
     pub(super) fn read_all(&mut self) {
         if !self.is_reading() {
             return;
         }
-        self.read = self.read.max(self.transcript.newest());
+        self.read = self.read.max(self.reading_end());
         // If the unread lines were all late, the position has not moved, and only this flag gets it saved again.
         self.has_seen_late |= self.unread > 0;
         self.unread = 0;
@@ -342,7 +383,7 @@ impl RoomView {
             // connected yet.
             Some(read) => self.unread_divider = Some(read),
             // In an empty room, everything is new from the first message on.
-            None if self.transcript.is_to_end() => self.read = Some(self.transcript.newest().unwrap_or(Key::MIN)),
+            None if self.transcript.is_to_end() => self.read = Some(self.reading_end().unwrap_or(Key::MIN)),
             // The user has gone to an old message, and the newest ones are not loaded.
             None => self.read = Some(Key::last_of(Timestamp::from_millis(now))),
         }
@@ -355,13 +396,13 @@ impl RoomView {
             self.names_stale = true;
         }
         let is_looking = is_on_screen && self.is_reading();
-        let had_read_all = self.unread == 0 && self.transcript.is_up_to_date() && self.read >= self.transcript.newest();
+        let had_read_all = self.unread == 0 && self.transcript.is_up_to_date() && self.read >= self.reading_end();
         self.transcript.arrived(line);
 
         if line.is_by_user() {
             // A script of the same profile may have posted the line, so it must not mark unseen lines as read.
             if (is_looking || had_read_all) && line.delay.is_none() {
-                self.read = self.read.max(Some(line.key));
+                self.read = self.read.max(self.reading_end());
                 self.unread_divider.take_if(|divider| *divider < line.key);
             }
             return false;
@@ -369,19 +410,29 @@ impl RoomView {
         if line.muted {
             return false;
         }
+        let was_missed = notable_delay(line).is_some() && !line.among_read;
+        if was_missed {
+            self.put_divider_above(line.key);
+        }
         self.read_or_count(line, is_looking)
+    }
+
+    /// Makes sure that a line stands below the unread divider. What the user has written since may have removed that.
+    fn put_divider_above(&mut self, line: Key) {
+        let above = Key::last_of(Timestamp(line.time.0.saturating_sub(1)));
+        self.unread_divider = Some(self.unread_divider.map_or(above, |divider| divider.min(above)));
     }
 
     /// If somebody else's line is new, marks it as read or counts it as unread. Returns whether it is a new mention.
     fn read_or_count(&mut self, line: &Line, is_looking: bool) -> bool {
-        let is_late = line.delay.is_some();
-        // In the room that the user reads, the transcript points out a late line, so it is not counted.
-        if is_late && is_looking {
+        let is_delayed = line.delay.is_some();
+        // In the room that the user reads, the transcript points out a delayed line, so it is not counted.
+        if is_delayed && is_looking {
             self.has_seen_late = true;
         }
-        let is_late_and_unseen = is_late && !is_looking;
+        let is_delayed_and_unseen = is_delayed && !is_looking;
         // Any other line before the reading position is just more of the history.
-        let is_new = self.read.is_some_and(|read| line.key > read || is_late_and_unseen);
+        let is_new = self.read.is_some_and(|read| line.key > read || is_delayed_and_unseen);
         if !is_new {
             return false;
         }

@@ -17,6 +17,8 @@ pub(super) struct RoomSwitch {
     is_room_in_doubt: bool,
     /// The room to return to, if the one that `/join` has put on the screen cannot be opened.
     way_back: Option<RoomName>,
+    /// The text that goes back into the input once the pending command has ended.
+    pub(super) greeting: Option<String>,
 }
 
 impl RoomSwitch {

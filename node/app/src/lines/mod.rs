@@ -14,6 +14,7 @@ mod requests;
 
 use std::borrow::Cow;
 use std::convert::Infallible;
+use std::io::IsTerminal;
 use std::time::Duration;
 
 use distchat_client::command::Command;
@@ -77,6 +78,8 @@ pub(crate) struct Session {
     team_watcher: TeamWatcher,
     notices: LateNotices,
     deposits: DepositNews,
+    /// The name of which a person was last told that somebody else has it, too.
+    taken_name: Option<String>,
     /// Requests receipts. Only for JSON, which tells who has the messages written here.
     receipts: Option<BoxFuture<'static, Infallible>>,
     ticks: Interval,
@@ -191,6 +194,7 @@ impl Session {
             team_watcher,
             notices: LateNotices::default(),
             deposits: DepositNews::default(),
+            taken_name: None,
             receipts,
             ticks,
             printer,
@@ -211,12 +215,16 @@ impl Session {
 
     /// Shows the first notices, and starts to open the rooms.
     async fn begin(&mut self) {
-        self.printer.say(&Report::Ready {
-            author: self.node.author(),
-            peer_id: self.node.peer_id(),
-            name: self.node.profile().to_owned(),
-            listen: self.node.listeners(),
-        });
+        // Ids and addresses are for scripts and logs. On a terminal they would bury the messages, and `/peers` has them.
+        let is_on_terminal = self.printer.is_text() && std::io::stderr().is_terminal();
+        if !is_on_terminal {
+            self.printer.say(&Report::Ready {
+                author: self.node.author(),
+                peer_id: self.node.peer_id(),
+                name: self.node.profile().to_owned(),
+                listen: self.node.listeners(),
+            });
+        }
         let is_person = self.is_person();
         // Both notices say that another process runs the node. The one about a second window is meant for people.
         let second_window = if is_person { self.options.second_window.take() } else { None };
@@ -235,6 +243,11 @@ impl Session {
                 Ok(state) => self.person_state = Some(state),
                 Err(problem) => self.printer.say(&problem.into()),
             }
+        }
+        if let Some(state) = &self.person_state
+            && let Some(notice) = self.options.resume_new_room(&self.node, state).await
+        {
+            self.printer.say(&Report::Notice(notice));
         }
         // A node that this process has started has the nick from its options, for this run only. That is enough for a script.
         let sets_nick = is_person || self.node.attached_to().is_some();
@@ -477,6 +490,13 @@ impl Session {
         {
             self.notices.room_has_synced(room.clone());
         }
+        if let Update::Trace { room, trace } = update {
+            if self.node.is_tracing() && self.destination.room() == Some(&room) {
+                self.printer.say(&Report::Trace { room, trace });
+            }
+            return;
+        }
+        let taken_name = self.notice_of_taken_name(&update);
         let deposit = self.deposits.follow(&update);
         if matches!(update, Update::Gaps { .. }) {
             self.notices.gaps_have_changed();
@@ -485,6 +505,18 @@ impl Session {
             self.say(&report);
         }
         self.say_if_any(deposit);
+        self.say_if_any(taken_name);
+    }
+
+    /// Tells a person once if their line appears under a name that somebody else has, too.
+    fn notice_of_taken_name(&mut self, update: &Update) -> Option<Report> {
+        let Update::Line { change: Change::Added(line), .. } = update else { return None };
+        let is_taken = self.is_person() && line.is_by_user() && line.nick_shared;
+        if !is_taken || self.taken_name.as_ref() == Some(&line.nick) {
+            return None;
+        }
+        self.taken_name = Some(line.nick.clone());
+        Some(Report::Notice(profile::taken_name_notice(&line.nick)))
     }
 
     /// Shows a report, and notes which rooms others have moved on from.

@@ -52,6 +52,8 @@ pub struct ExecutionContext {
     pub token: Option<PostToken>,
     /// Whether a typed reaction is added to the user's others, or taken back. Otherwise it replaces them.
     pub adds_reaction: bool,
+    /// The line that was the default target when the user began to type a post. A newer one may have come since.
+    pub target: Option<Key>,
     /// The folder that the options name for downloads.
     pub download_dir: Option<std::path::PathBuf>,
 }
@@ -67,6 +69,7 @@ impl ExecutionContext {
             guest: None,
             token: None,
             adds_reaction: false,
+            target: None,
             download_dir: None,
         }
     }
@@ -173,6 +176,8 @@ fn dispatch(run: &mut Run, command: Command) -> BoxFuture<'_, Result<(), Problem
         Command::ForgetAddress(address) => network::forget(run, address).boxed(),
         Command::Home(action) => network::home(run, action).boxed(),
         Command::NewRoomHere => rooms::new_room_here(run).boxed(),
+        Command::Offline(is_offline) => network::set_offline(run, is_offline).boxed(),
+        Command::Trace(on) => network::trace(run, on).boxed(),
 
         Command::Private(action) => private::dispatch(run, action),
         Command::Team(action) => teams::prepare(run, *action).boxed(),

@@ -93,9 +93,38 @@ pub(super) async fn counters(run: &mut Run) -> Result<(), Problem> {
 }
 
 pub(super) async fn connect(run: &mut Run, address: Multiaddr) -> Result<(), Problem> {
+    if run.node().is_offline() {
+        return Err(Problem::new("offline", "you are offline: type /online first"));
+    }
     let remember = true;
     run.node().connect(address.clone(), remember).await?;
     run.notice(format!("connecting to {address}; failed attempts are repeated")).await;
+    Ok(())
+}
+
+pub(super) async fn set_offline(run: &mut Run, is_offline: bool) -> Result<(), Problem> {
+    let was_offline = run.node().is_offline();
+    run.node().set_offline(is_offline).await?;
+    let notice = match (was_offline, is_offline) {
+        (_, true) => {
+            "you are offline until you type /online or close this window; others then get what you have written"
+        }
+        (true, false) => "you are online again",
+        (false, false) => "you are online already",
+    };
+    run.notice(notice.to_owned()).await;
+    Ok(())
+}
+
+pub(super) async fn trace(run: &mut Run, on: Option<bool>) -> Result<(), Problem> {
+    if !run.policy().is_for_people() {
+        return Err(Problem::new("only-on-screen", "JSON has no traces; its `synced` events report anti-entropy"));
+    }
+    let is_on = on.unwrap_or(!run.node().is_tracing());
+    run.node().set_tracing(is_on).await?;
+    let notice =
+        if is_on { "tracing is on: new messages say how they came; /trace again ends that" } else { "tracing is off" };
+    run.notice(notice.to_owned()).await;
     Ok(())
 }
 

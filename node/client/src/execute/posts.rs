@@ -69,7 +69,8 @@ pub(super) async fn post(run: &mut Run, post: Post) -> Result<(), Problem> {
         run.notice(notice).await;
         return Ok(());
     }
-    post_in(run, &room, post, None).await
+    let id = run.context.target.map(|key| key.id.to_string());
+    post_in(run, &room, post, id.as_deref()).await
 }
 
 pub(super) async fn change_line(run: &mut Run, post: Post, id: Option<String>) -> Result<(), Problem> {

@@ -42,8 +42,11 @@ const MEMBERS: usize = 1_000;
 /// A command of the chat.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum FileAction {
-    /// Paths as typed or dropped, and perhaps a caption.
-    Share(String),
+    /// Paths as typed or dropped, and perhaps a caption. With `thread`, the files are replies to that line.
+    Share {
+        text: String,
+        thread: Option<Key>,
+    },
     /// A share that the user has confirmed.
     Send(SharePlan),
     /// Fetch and save the files that this text names, or else the newest.

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use distchat_node::ByteSize;
+use distchat_node::{ByteSize, Key};
 
 use super::exclusion::Exclusion;
 use super::paths::{self, ShareArguments};
@@ -28,6 +28,8 @@ const MEMBERS: usize = 1_000;
 pub struct SharePlan {
     paths: Vec<PathBuf>,
     pub(super) caption: String,
+    /// The line that the files answer.
+    pub(super) thread: Option<Key>,
     filter: ShareFilter,
     without_position: bool,
 }
@@ -90,7 +92,7 @@ impl SharePlan {
         warnings.look_into(&sources)?;
         warnings.lines.extend(notes.notices());
         warnings.has_hidden = !notes.hidden.is_empty();
-        Ok((Self { paths, caption, filter, without_position: false }, warnings))
+        Ok((Self { paths, caption, thread: None, filter, without_position: false }, warnings))
     }
 
     /// Blocks.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::io::{self, Write};
 use std::time::Duration;
 
-use distchat_node::{AuthorId, FileError, Post, SharedFile};
+use distchat_node::{AuthorId, FileError, Key, Post, SharedFile};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
@@ -60,9 +60,17 @@ pub async fn upload(
     copied.map(|(may_have_position, ())| Upload { id: upload, may_have_position })
 }
 
-/// Asks the node to hash an upload and to post it.
-pub async fn publish(room: &Room, upload: Upload, stop: &CancellationToken) -> Result<SharedFile, Problem> {
-    let file = room.client().share_upload(upload.id, None).await?;
+/// Asks the node to hash an upload and to post it, as a reply to `thread` if that is given.
+pub async fn publish(
+    room: &Room,
+    upload: Upload,
+    thread: Option<Key>,
+    stop: &CancellationToken,
+) -> Result<SharedFile, Problem> {
+    let file = match thread {
+        Some(to) => room.client().share_upload_in_thread(upload.id, to).await?,
+        None => room.client().share_upload(upload.id, None).await?,
+    };
     if stop.is_cancelled() {
         // The node cannot be stopped while it hashes, so the file has been posted. Take it back.
         room.post(Post::Retraction { to: file.key }).await?;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use distchat_node::{AUTO_FETCH, ByteSize, FileError, FileState, RoomName, SharedFile};
+use distchat_node::{AUTO_FETCH, ByteSize, FileError, FileState, Key, RoomName, SharedFile};
 use futures::StreamExt;
 use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
@@ -180,7 +180,7 @@ impl Transfers {
         }
         let stop = self.stops.entry(room.clone()).or_default().child_token();
         self.shares.retain(|(_, stop)| !stop.is_cancelled());
-        if matches!(action, FileAction::Share(_) | FileAction::Send(_)) {
+        if matches!(action, FileAction::Share { .. } | FileAction::Send(_)) {
             self.shares.push((room.clone(), stop.clone()));
         }
         Ok(TransferJob {
@@ -212,7 +212,7 @@ impl TransferJob {
     async fn run(self, action: FileAction, reports: &mut Vec<Report>) -> Result<(), Problem> {
         let _cancel_at_end = self.stop.drop_guard_ref();
         let report = match action {
-            FileAction::Share(text) => return self.share(text, reports).await,
+            FileAction::Share { text, thread } => return self.share(text, thread, reports).await,
             FileAction::Send(plan) => return self.send(plan, reports).await,
             FileAction::Get(text) => return self.get(text.unwrap_or_default()).await,
             FileAction::Cancel(which) => self.cancel(which).await?,
@@ -223,11 +223,17 @@ impl TransferJob {
         Ok(())
     }
 
-    async fn share(&self, text: String, reports: &mut Vec<Report>) -> Result<(), Problem> {
+    async fn share(&self, text: String, thread: Option<Key>, reports: &mut Vec<Report>) -> Result<(), Problem> {
+        if thread.is_some() && !self.room.client().capabilities().files_in_threads {
+            let why =
+                "the distchat that is running is an older release, which cannot share a file in a thread: restart it";
+            return Err(Problem::new("node-too-old", why));
+        }
         let line = format!("/share {text}");
         let asks = self.asks;
         let is_typed = self.is_typed;
-        let (plan, warnings) = self.read_disk(move || SharePlan::read(&text, asks, is_typed)).await?;
+        let (mut plan, warnings) = self.read_disk(move || SharePlan::read(&text, asks, is_typed)).await?;
+        plan.thread = thread;
         if asks && !warnings.lines.is_empty() {
             let question = plan.question(warnings, &self.room).await?;
             reports.push(Report::Question(question.holding(line).into()));
@@ -260,6 +266,7 @@ impl TransferJob {
     async fn send(&self, plan: SharePlan, reports: &mut Vec<Report>) -> Result<(), Problem> {
         // Only the first file gets the caption.
         let mut caption = plan.caption.clone();
+        let thread = plan.thread;
         for source in self.read_disk(move || plan.sources()).await? {
             if let Some(size) = source.size.filter(|size| *size >= MIN_SIZE_TO_ANNOUNCE) {
                 let text = format!("reading {} ({}); /cancel stops that", source.name, ByteSize(size));
@@ -269,7 +276,7 @@ impl TransferJob {
             if self.takes_name {
                 profile::take_login_name(&self.room).await?;
             }
-            let file = share::publish(&self.room, upload, &self.stop).await?;
+            let file = share::publish(&self.room, upload, thread, &self.stop).await?;
             reports.push(Report::File(FileReport::Shared { room: self.room.name().clone(), file }.into()));
         }
         Ok(())

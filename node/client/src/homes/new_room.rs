@@ -3,7 +3,7 @@
 //! Its name is the room's with a number for the network, such as `general-4172`. So everybody there who asks for one gets the
 //! same, and the chat of a person who is held back can recognise it.
 
-use distchat_node::{HomeError, NetworkId, RoomName};
+use distchat_node::{HomeError, Homes, NetworkId, RoomName};
 
 use crate::rpc::{Client, Problem};
 
@@ -15,6 +15,21 @@ const MAX_STEM: usize = 56;
 pub async fn names(node: &Client, room: &RoomName) -> Result<Vec<RoomName>, Problem> {
     let networks = node.homes(room.clone()).await?.here;
     Ok(networks.iter().filter_map(|network| name(room, network)).collect())
+}
+
+/// Returns the new room that the user has joined in place of `room`, on a network that this computer is on again.
+pub async fn joined_here(node: &Client, room: &RoomName, joined: &[RoomName]) -> Option<RoomName> {
+    // Asking for the networks may take seconds, which other starts are spared.
+    let prefix = format!("{}-", stem(room)?);
+    if !joined.iter().any(|other| other.as_str().starts_with(&prefix)) {
+        return None;
+    }
+    let Homes { homes, here, .. } = node.homes(room.clone()).await.ok()?;
+    let is_at_home = here.iter().any(|network| homes.iter().any(|home| home.matches(network)));
+    if is_at_home {
+        return None;
+    }
+    here.iter().filter_map(|network| name(room, network)).find(|new| joined.contains(new))
 }
 
 /// Returns the new room for this network, which becomes its home.
@@ -42,9 +57,12 @@ async fn set_homes(node: &Client, room: &RoomName, wanted: &[NetworkId]) -> Resu
 }
 
 fn name(room: &RoomName, network: &NetworkId) -> Option<RoomName> {
+    RoomName::parse(&format!("{}-{}", stem(room)?, number(network))).ok()
+}
+
+fn stem(room: &RoomName) -> Option<&str> {
     let room = room.as_str();
-    let stem = room.get(..room.floor_char_boundary(MAX_STEM))?;
-    RoomName::parse(&format!("{stem}-{}", number(network))).ok()
+    room.get(..room.floor_char_boundary(MAX_STEM))
 }
 
 /// Returns four digits that all computers on a network agree on. The formula must not change between releases.

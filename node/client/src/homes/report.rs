@@ -8,6 +8,9 @@ use crate::policy::CHAT_PREFIX;
 use crate::private::report::person;
 use crate::text::Wording;
 
+const FOR_THIS_STAY: &str =
+    "; its router cannot be identified, so this ends when you quit, this computer sleeps, or it leaves the network";
+
 #[derive(Clone, Debug)]
 pub enum HomeReport {
     Held(Box<HeldPeer>),
@@ -37,9 +40,11 @@ impl HomeReport {
                 return (rows.map(|row| visible(&row).into_owned()).collect(), notice);
             }
             Self::Added(Homes { room, here, .. }) => {
+                let is_for_this_stay = here.iter().any(|network| network.is_gateway_hidden);
+                let limit = if is_for_this_stay { FOR_THIS_STAY } else { "" };
+                let networks = networks(here);
                 format!(
-                    "{room} now trusts the network {}: everybody there can read all of it, and write",
-                    networks(here)
+                    "{room} now trusts the network {networks}: everybody there can read all of it, and write{limit}"
                 )
             }
             Self::Dropped { room, home } => {

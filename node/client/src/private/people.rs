@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use distchat_node::{AuthorId, Contact, HeldPeer, Member, Person, PrivateError};
+use distchat_node::{AuthorId, Contact, HeldPeer, Member, Person, PrivateError, TaggedName};
 
 use super::is_key;
 use crate::rpc::{Client, Problem, namesakes};
@@ -83,13 +83,16 @@ async fn with_key_for_conversation(node: &Client, who: &str) -> String {
     who.to_owned()
 }
 
-/// Returns the people whose key begins with these digits, or else those with this name.
+/// Returns the people whose key begins with these digits or this name's tag, or else those with this name.
 fn matching<'a>(people: impl Iterator<Item = (AuthorId, Option<&'a str>)>, who: &str) -> Vec<AuthorId> {
     let digits = bare(who).to_ascii_lowercase();
+    let tagged = TaggedName::parse(bare(who));
     let mut by_key = BTreeSet::new();
     let mut by_name = BTreeSet::new();
     for (author, nick) in people {
-        if is_key(&digits) && author.to_string().starts_with(&digits) {
+        let has_digits = is_key(&digits) && author.to_string().starts_with(&digits);
+        let has_tag = tagged.as_ref().is_some_and(|name| name.means(author, nick.unwrap_or_default()));
+        if has_digits || has_tag {
             by_key.insert(author);
         } else if goes_by(nick, who) {
             by_name.insert(author);

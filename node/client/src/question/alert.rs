@@ -1,6 +1,6 @@
 //! Alerts: what stays on the screen until the user decides about it. These are held peers, moves of a private room, proposed
-//! relays, a device that asks for the key, clones, retired keys, former colleagues, twins, and the question whether an older
-//! profile wants home networks.
+//! relays, a device that asks for the key, clones, retired keys, former colleagues, twins, being offline, and the question
+//! whether an older profile wants home networks.
 //!
 //! A *held* peer waits for the user's approval to join a public room. A *clone* is a copy of the profile that was not linked.
 
@@ -108,6 +108,9 @@ pub async fn all(node: &Client, current: Option<&RoomName>) -> Vec<Alert> {
         alerts.extend(of_gaps(node, room).await);
     }
     alerts.extend(via::open_proposals(node).await.iter().map(proposed_relay));
+    if node.is_offline() {
+        alerts.push(offline());
+    }
     if node.home_guard().await == Ok(HomeGuard::Undecided) {
         alerts.push(guard_choice());
     }
@@ -149,33 +152,15 @@ pub(crate) async fn before_adding_home(node: &Client, room: &RoomName) -> Result
     let Homes { homes, here, .. } = node.homes(room.clone()).await?;
     let held = homes::held_in(node, room).await?;
     if !held.is_empty() {
-        return Ok(Some(before_admitting(room, &held)));
+        return Ok(Some(of_held(room, &held).question()));
     }
     let is_home = here.iter().all(|network| homes.iter().any(|home| home.matches(network)));
     if is_home {
         return Ok(None);
     }
     let text = format!("This network is {}.\n{}", networks(&here), merge_warning(room));
-    let question = with_trust_answer(Question::new("trust this network?", text), room);
-    Ok(Some(question))
-}
-
-fn before_admitting(room: &RoomName, peers: &[HeldPeer]) -> Question {
-    let mut names: Vec<String> = peers.iter().take(MAX_NAMED).map(who).collect();
-    if peers.len() > MAX_NAMED {
-        names.push(format!("{} more", peers.len() - MAX_NAMED));
-    }
-    let text = format!("Waiting for your approval: {}.\n{}", names.join(", "), merge_warning(room));
-    let mut question = Question::new("let them in?", text).about(room);
-    for peer in peers.iter().take(MAX_NAMED) {
-        let author = peer.person.author;
-        let label = format!("let in {} only (/admit {})", person(&peer.person), author.short());
-        question = question.answer(label, Command::Home(homes::HomeAction::Admit(author.to_string())));
-    }
-    if is_any_here(peers) {
-        question = with_trust_answer(question, room).answer(NEW_ROOM, Command::NewRoomHere);
-    }
-    question
+    let trust = Command::Home(homes::HomeAction::Add { confirmed: true });
+    Ok(Some(Question::new("trust this network?", text).answer(trust_label(room), trust)))
 }
 
 /// Whether one of these is on a network of this computer, and not beyond its router.
@@ -183,9 +168,8 @@ fn is_any_here(peers: &[HeldPeer]) -> bool {
     peers.iter().any(|peer| peer.network.is_some())
 }
 
-fn with_trust_answer(question: Question, room: &RoomName) -> Question {
-    let label = format!("trust everybody on this network in {room} (/here yes)");
-    question.answer(label, Command::Home(homes::HomeAction::Add { confirmed: true }))
+fn trust_label(room: &RoomName) -> String {
+    format!("trust everybody on this network in {room} (/here yes)")
 }
 
 fn merge_warning(room: &RoomName) -> String {
@@ -195,17 +179,31 @@ fn merge_warning(room: &RoomName) -> String {
     )
 }
 
-/// This alert opens by itself, so none of its answers shares the room's history. `/here` only leads to a second
-/// question, [`before_admitting`].
+/// This is also the question of `/here`. It opens by itself, so its first answer shares nothing.
 fn of_held(room: &RoomName, peers: &[HeldPeer]) -> Alert {
+    let mut names: Vec<String> = peers.iter().take(MAX_NAMED).map(who).collect();
+    if peers.len() > MAX_NAMED {
+        names.push(format!("{} more", peers.len() - MAX_NAMED));
+    }
+    let text = format!(
+        "Somebody new is in a room called {room}, too. They cannot see yours, which is from another network.\n\
+         Waiting for your approval: {}.\n{}",
+        names.join(", "),
+        merge_warning(room)
+    );
+
     let mut answers = Vec::new();
-    let mut text =
-        format!("Somebody new is in a room called {room}, too. They cannot see yours, which is from another network.");
     if is_any_here(peers) {
-        text += "\nDo you want to chat with them in a new room?";
         answers.push((NEW_ROOM.to_owned(), "/here new".to_owned()));
     }
-    answers.push((format!("let them read all of {room}…"), "/here".to_owned()));
+    for peer in peers.iter().take(MAX_NAMED) {
+        let author = peer.person.author;
+        let label = format!("let in {} only, for good (/admit {})", person(&peer.person), author.short());
+        answers.push((label, format!("/admit {author}")));
+    }
+    if is_any_here(peers) {
+        answers.push((trust_label(room), "/here yes".to_owned()));
+    }
     let count = if peers.len() == 1 { "1 person is".to_owned() } else { format!("{} people are", peers.len()) };
     let summary = format!("{count} waiting for your approval to join {room}");
     let is_new = peers.iter().any(|peer| peer.is_new);
@@ -252,6 +250,18 @@ fn proposed_relay(proposal: &RelayProposal) -> Alert {
         hint: "/via yes or no",
         answers: answers.into(),
         is_new: true,
+    }
+}
+
+fn offline() -> Alert {
+    Alert {
+        title: "offline",
+        room: None,
+        summary: "you are offline".to_owned(),
+        text: "A window of this profile has typed /offline. Nothing is sent or received until that ends.".to_owned(),
+        hint: "/online ends that",
+        answers: vec![("go online (/online)".to_owned(), "/online".to_owned())],
+        is_new: false,
     }
 }
 

@@ -201,6 +201,20 @@ impl Client {
         true
     }
 
+    /// Whether some window has taken the node [offline](Node::set_offline).
+    pub fn is_offline(&self) -> bool {
+        self.read_state(Node::is_offline, |state| state.is_offline)
+    }
+
+    /// Whether this client has asked for traces. With its own node, it also gets those that another client has asked for.
+    pub fn is_tracing(&self) -> bool {
+        match &*self.0.location.borrow() {
+            NodeLocation::Here(session) => session.is_tracing(),
+            NodeLocation::There(remote) => *remote.is_tracing.borrow(),
+            NodeLocation::Nowhere(_) => false,
+        }
+    }
+
     pub fn peer_id(&self) -> String {
         self.read_state(|node| node.peer_id().to_string(), |state| state.peer_id.clone())
     }

@@ -114,6 +114,7 @@ fn state(node: &Node) -> NodeSummary {
         rooms: node.rooms(),
         peers: node.peers(),
         listen: node.listeners(),
+        is_offline: node.is_offline(),
     }
 }
 
@@ -289,6 +290,9 @@ impl RpcConnection<'_> {
             self.send_state();
         }
         events.retain(|update| self.knows_teams || !matches!(update, Update::Team { .. }));
+        // Another client may be the one that traces.
+        let is_tracing = self.running.session().is_tracing();
+        events.retain(|update| is_tracing || !matches!(update, Update::Trace { .. }));
         for update in events {
             if let Some(outgoing) = self.watcher.adapt(update) {
                 self.send(&outgoing);

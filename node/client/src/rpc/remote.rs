@@ -57,6 +57,8 @@ pub(super) struct Remote {
     pub(super) notifications: broadcast::Sender<Notification>,
     /// The state that this client keeps in place of a node before 0.5, as last read. Empty with a later node.
     pub(super) profile: watch::Sender<ProfileState>,
+    /// Whether this client has asked for traces.
+    pub(super) is_tracing: watch::Receiver<bool>,
 }
 
 impl Remote {
@@ -95,6 +97,7 @@ impl Greeted {
     pub(super) fn attach(self, is_own: bool) -> (Remote, Attached) {
         let Self { directory, lines, hello, from_start } = self;
         let level = watch::Sender::new(hello.level);
+        let is_tracing = watch::Sender::new(false);
         let (requests, request_receiver) = mpsc::channel(MAX_QUEUED_REQUESTS);
         let (state, state_receiver) = watch::channel(hello.state.clone());
         let notifications = broadcast::Sender::new(if is_own { OWN_EVENT_BUFFER } else { EVENT_BUFFER });
@@ -106,6 +109,7 @@ impl Greeted {
             state: state_receiver,
             notifications: notifications.clone(),
             profile: watch::Sender::default(),
+            is_tracing: is_tracing.subscribe(),
         };
         let attached = Attached {
             directory,
@@ -120,6 +124,8 @@ impl Greeted {
             unanswered: BTreeMap::new(),
             opened: Vec::new(),
             watching: false,
+            is_tracing,
+            has_asked_offline: false,
             next_id: 0,
             unwritten: VecDeque::new(),
             lines: Some(lines),
@@ -190,6 +196,9 @@ pub(super) struct Attached {
     opened: Vec<RpcRequest>,
     /// Whether this program has asked for the node's events.
     watching: bool,
+    is_tracing: watch::Sender<bool>,
+    /// Whether this program has taken the node offline. Another one may have brought it back since.
+    has_asked_offline: bool,
     next_id: u64,
     /// Requests to be written, in order, with their numbers.
     unwritten: VecDeque<(u64, String)>,
@@ -282,6 +291,12 @@ impl Attached {
         let mut requests = Vec::new();
         if self.watching {
             requests.push(RpcRequest::new(OperationEffect::Idempotent, &json!({"do": "watch"})));
+        }
+        if self.has_asked_offline && self.state.borrow().is_offline {
+            requests.push(RpcRequest::new(OperationEffect::Idempotent, &json!({"do": "set-offline", "offline": true})));
+        }
+        if *self.is_tracing.borrow() {
+            requests.push(RpcRequest::new(OperationEffect::Idempotent, &json!({"do": "set-tracing", "tracing": true})));
         }
         requests.extend_from_slice(&self.opened);
         for address in &self.addresses {
@@ -489,6 +504,10 @@ impl Attached {
                     if let Some(room) = pending.request.room() {
                         self.note_room_left(&room);
                     }
+                }
+                ("set-offline", Ok(_)) => self.has_asked_offline = pending.request.fields()["offline"] == true,
+                ("set-tracing", Ok(_)) => {
+                    self.is_tracing.send_replace(pending.request.fields()["tracing"] == true);
                 }
                 // An `open` is noted again, because the room may have been left while the request waited.
                 (_, Ok(_)) => self.remember_for_next_node(&pending.request),

@@ -64,6 +64,10 @@ impl RunningRequests {
         Self { session: Arc::new(session), changing: JoinSet::new(), reading: JoinSet::new(), running: HashMap::new() }
     }
 
+    pub(super) fn session(&self) -> &ClientSession {
+        &self.session
+    }
+
     pub(super) fn len(&self) -> usize {
         self.running.len()
     }

@@ -58,7 +58,21 @@ impl Room {
             tracing::warn!(%problem, "the old text may stay in the chat's input history");
         }
         let post = self.supported_post(post, None).await?;
+        if matches!(post, Post::Retraction { .. } | Post::Hide { .. }) {
+            Box::pin(self.post_for_other_half(post.clone())).await?;
+        }
         self.store_post(post, token.or_else(|| self.token())).await
+    }
+
+    /// A file in a thread is two lines that users see as one. If a post is about one of them, this makes it for the other.
+    async fn post_for_other_half(&self, mut post: Post) -> Result<(), Problem> {
+        let Some(target) = post.target_mut() else { return Ok(()) };
+        // A room that cannot be read refuses the post, too, with its own error.
+        let Some(line) = self.lines(Page::These(vec![*target])).await.unwrap_or_default().pop() else { return Ok(()) };
+        let file = line.attachment.filter(|file| !file.is_retracted()).map(|file| file.key);
+        let Some(other_half) = file.or(line.attached_to) else { return Ok(()) };
+        *target = other_half;
+        self.store_post(post, self.token()).await.map(drop)
     }
 
     /// Posts all of the texts or none. A node before 0.5 cannot do that.

@@ -28,12 +28,13 @@ use super::problem::Problem;
 /// The protocol's version. Increased by every change that an older version would not understand.
 pub(super) const VERSION: u32 = 1;
 /// Tells a client which compatible additions the node has. Unlike [`VERSION`], it may differ between the two.
-pub(super) const LEVEL: u32 = LEVEL_0_7;
+pub(super) const LEVEL: u32 = LEVEL_0_8;
 /// The level of release 0.4 and of the 0.5 preview, and those of later releases.
 pub(super) const LEVEL_0_4: u32 = 0;
 pub(super) const LEVEL_0_5: u32 = 1;
 pub(super) const LEVEL_0_6: u32 = 2;
 pub(super) const LEVEL_0_7: u32 = 3;
+pub(super) const LEVEL_0_8: u32 = 4;
 /// Maximum length of a request in bytes. Enough for a text of maximum length with every character escaped.
 pub(super) const MAX_REQUEST: usize = 1 << 20;
 /// Maximum length of a line from the node in bytes. More than [`MAX_FOUND`] messages of maximum length take.
@@ -118,6 +119,7 @@ pub struct NodeSummary {
     pub(super) rooms: Vec<RoomInfo>,
     pub(super) peers: Vec<PeerInfo>,
     pub(super) listen: Vec<Multiaddr>,
+    pub(super) is_offline: bool,
 }
 
 impl NodeSummary {

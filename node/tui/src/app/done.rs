@@ -103,7 +103,7 @@ impl App {
             EffectResult::Fetched(room, fetched) => {
                 let now = self.now;
                 if let Some(room) = self.rooms.named_mut(&room) {
-                    room.apply_fetched(fetched, now);
+                    room.apply_fetched(fetched, self.node.is_offline, now);
                 }
             }
             EffectResult::Contacts(contacts) => self.node.contacts = contacts,
@@ -117,6 +117,7 @@ impl App {
                 // At the start, the first room is opened as a command. Its result sets off the opening of the others.
                 self.open_next_room();
                 self.apply_outcome(from, outcome);
+                self.restore_greeting();
             }
             EffectResult::Paths { before, from, paths } => self.offer_completions(&before, from, paths),
             EffectResult::Transfer(reports) => self.apply_outcome(None, Outcome { reports, ..Outcome::default() }),
@@ -176,6 +177,16 @@ impl App {
         }
     }
 
+    fn restore_greeting(&mut self) {
+        if self.room_switch.is_pending() {
+            return;
+        }
+        if let Some(greeting) = self.room_switch.greeting.take() {
+            self.notice("your message is ready below: Enter sends it here");
+            self.return_to_input(None, &greeting);
+        }
+    }
+
     fn open_next_room(&mut self) {
         if let Some(room) = self.rooms.take_next_to_open() {
             self.request(IoRequest::Open(room));
@@ -194,6 +205,9 @@ impl App {
         let text = slash::line(&post);
         let is_current = self.rooms.is_current(name);
         if let Some(room) = self.rooms.named_mut(name) {
+            if post.is_line() {
+                room.targets.line_failed();
+            }
             let is_input_empty = if is_current { self.input.editor.is_empty() } else { room.draft.is_empty() };
             if is_input_empty {
                 // Newer messages may have come, and the text must not answer one of them.

@@ -1,6 +1,7 @@
 //! Lays out the screen.
 
 use distchat_client::escape::visible;
+use distchat_client::profile::taken_name_notice;
 use distchat_client::text::inbox::NO_ROOT;
 use distchat_node::{AuthorId, Key, RoomName};
 use ratatui::Frame;
@@ -111,6 +112,7 @@ pub(super) fn with_look<T>(app: &mut App, width: usize, f: impl FnOnce(&mut Tran
         theme,
         names: &room.names,
         notes: if thread.is_some() { &no_notes } else { &room.notes },
+        routes: &room.routes,
         own: *own,
         own_nick: &own_nick,
         unread_divider,
@@ -130,8 +132,8 @@ pub(crate) fn draw(frame: &mut Frame<'_>, app: &mut App) {
     let area = frame.area();
     let wrapped_input = app.input.editor.wrapped(usize::from(area.width).saturating_sub(columns(PROMPT)));
     let input_rows = wrapped_input.rows.len().clamp(1, MAX_INPUT_ROWS);
-    let hints =
-        [status::greeting(app), status::second_window(app)].into_iter().flatten().map(|text| (text, Severity::Info));
+    let hints = [status::greeting(app), status::second_window(app), status::closed_rooms(app)];
+    let hints = hints.into_iter().flatten().map(|text| (text, Severity::Info));
     let notices = app.notices.fresh(app.now).map(|notice| (notice.text.clone(), notice.severity));
     let notices: Vec<(String, Severity)> = hints.chain(notices).take(MAX_SHOWN_NOTICES).collect();
 
@@ -223,7 +225,7 @@ fn rooms_width(app: &App, rows: usize, screen_width: u16) -> u16 {
 fn members_width(app: &App, rows: usize) -> u16 {
     let widest = app.room().and_then(|room| {
         let shown = room.names.members().iter().take(rows);
-        shown.map(|member| columns(&room.names.listed(member))).max()
+        shown.map(|member| columns(&room.names.listed(member).text())).max()
     });
     (widest.unwrap_or(0) + MEMBER_MARKS_WIDTH).clamp(MIN_LIST_WIDTH, MAX_MEMBERS_WIDTH) as u16
 }
@@ -265,7 +267,8 @@ fn draw_input(buffer: &mut Buffer, area: Rect, text: &WrappedInput, rows: usize,
 
 fn draw_warnings(buffer: &mut Buffer, remaining: &mut Rect, app: &App) {
     let alerts = app.alerts.rows(app.rooms.current_name());
-    for text in [status::nearby(app), status::future(app)].into_iter().flatten().chain(alerts) {
+    let taken_name = status::taken_name(app).map(taken_name_notice);
+    for text in [status::nearby(app), status::future(app), taken_name].into_iter().flatten().chain(alerts) {
         let text = visible(&app.node.teams.with_titles(&text)).into_owned();
         let row = cut_bottom(remaining, 1);
         buffer.set_string(row.x, row.y, fit(&text, row.width.into()), app.theme.warning);
@@ -469,7 +472,7 @@ fn draw_members(buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(R
         if member.own {
             name_style = name_style.add_modifier(Modifier::BOLD);
         }
-        let text = fit(&names.listed(member), usize::from(area.width).saturating_sub(MEMBER_MARKS_WIDTH));
+        let text = names.listed(member).fitted(usize::from(area.width).saturating_sub(MEMBER_MARKS_WIDTH)).text();
         let fork = if member.forked { "⑂" } else { "" };
         let line = Line::from(vec![
             Span::styled(dot, dot_style),

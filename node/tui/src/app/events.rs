@@ -7,7 +7,7 @@ use distchat_client::private::report::PrivateReport;
 use distchat_client::question::{Question, audience};
 use distchat_client::report::{self, Report};
 use distchat_client::text::unlisted;
-use distchat_node::{AuthorId, Change, Event, Line, RoomName, RoomState, TeamEventKind, Update};
+use distchat_node::{AuthorId, Change, Event, Line, RoomName, RoomState, TeamEventKind, Trace, Update};
 
 use super::alerts::NOTIFICATION_CHARS;
 use super::{App, COMMAND_PREFIX, IoRequest};
@@ -32,6 +32,7 @@ impl App {
             Update::State(change) => return self.state_changed(&change),
             Update::Line { room, change } => return self.lines_changed(&room, change),
             Update::Presence { room, typing } => return self.presence_changed(room, &typing),
+            Update::Trace { room, trace } => return self.add_trace(&room, trace),
             Update::Team { team, event: Some(event) } if matches!(event.kind, TeamEventKind::Added { .. }) => {
                 return self.notice(&unlisted::news(&team, *event, self.own));
             }
@@ -39,12 +40,22 @@ impl App {
         };
         match report {
             Some(Report::Event(event)) => self.event(event),
+            Some(Report::Notice(text)) => self.notice(&text),
             Some(Report::Revised { room, revision }) if revision.author == self.own => {
                 self.erase_revised_texts(&room, &revision)
             }
             Some(report) if self.is_shown_in_transcript(&report) => {}
             Some(Report::Private(private)) => self.private_news(&private),
             _ => {}
+        }
+    }
+
+    fn add_trace(&mut self, name: &RoomName, trace: Trace) {
+        // Another window may be the one that traces.
+        if self.node.is_tracing
+            && let Some(room) = self.rooms.named_mut(name)
+        {
+            room.add_trace(trace, self.now);
         }
     }
 
@@ -227,6 +238,9 @@ impl App {
         let Some(room) = self.rooms.named_mut(name) else { return };
         if message.future && !message.own {
             return room.hide_until_due(message);
+        }
+        if message.is_by_user() {
+            room.targets.own_line_arrived(&message, self.may_be_sharing);
         }
         let is_new_mention = room.add_line(&message, is_on_screen);
         // A node with an inbox decides itself which lines notify.

@@ -5,45 +5,62 @@ use distchat_client::escape::visible;
 use distchat_client::files::pattern::fold;
 use distchat_client::files::{FileAction, paths};
 use distchat_client::slash::Slash;
+use distchat_node::{Key, Line};
 
 use super::{App, Effect, IoRequest};
 use crate::Direction;
 use crate::input::completion::Completion;
+use crate::targets::is_file_of_others;
+
+/// An argument may say only how or where to save, as in `/get --extract ~/Downloads`.
+fn names_no_file(argument: &str) -> bool {
+    let rest = argument.strip_prefix("--extract").unwrap_or(argument);
+    rest.is_empty() || paths::is_place(rest)
+}
 
 impl App {
-    /// Carries out a command, for the selected line if it names no file.
+    /// Carries out a command, for its target if it names no file.
     pub(super) fn file_command(&mut self, mut action: FileAction) {
-        // The argument may say only how or where to save, as in `/get --extract ~/Downloads`.
-        let names_no_file = |text: &str| {
-            let rest = text.strip_prefix("--extract").unwrap_or(text);
-            rest.is_empty() || paths::is_place(rest)
-        };
+        let has_default = matches!(action, FileAction::Get(_));
         if let FileAction::Get(argument) | FileAction::Cancel(argument) = &mut action
-            && let Some(room) = self.room_mut()
             && argument.as_deref().is_none_or(names_no_file)
-            && let Some(selected) = room.selected
         {
-            let is_file = room.selected_line().is_some_and(|line| line.body.file().is_some());
-            room.selected = None;
-            if !is_file {
-                return self.error_notice("the selected message is not a file");
+            match (self.take_target_file(has_default), argument.as_deref()) {
+                (Err(why), _) => return self.error_notice(why),
+                (Ok(Some(file)), Some(options)) => *argument = Some(format!("{} {options}", file.id)),
+                (Ok(Some(file)), None) => *argument = Some(file.id.to_string()),
+                (Ok(None), _) => {}
             }
-            *argument = Some(match argument.as_deref() {
-                Some(options) => format!("{} {options}", selected.id),
-                None => selected.id.to_string(),
-            });
         }
-        if matches!(action, FileAction::Share(_) | FileAction::Send(_))
+        if matches!(action, FileAction::Share { .. } | FileAction::Send(_))
             && let Some(room) = self.room_mut()
         {
             // Show the place at which the file's line will appear.
-            room.close_thread();
-            room.reading_pause = None;
-            room.transcript.follow_newest();
+            if let Some(open) = &mut room.thread {
+                if let FileAction::Share { thread, .. } = &mut action {
+                    *thread = Some(open.key);
+                }
+                open.user_replies();
+            } else {
+                room.reading_pause = None;
+                room.transcript.follow_newest();
+            }
             room.selected = None;
             self.may_be_sharing = true;
         }
         self.effects.push(Effect::Command(Command::File(action)));
+    }
+
+    /// Returns the selected file, and deselects it, or else the default target. `None` leaves the choice to the outbox.
+    fn take_target_file(&mut self, has_default: bool) -> Result<Option<Key>, &'static str> {
+        let Some(room) = self.room_mut() else { return Ok(None) };
+        let file_of = |line: &Line| line.body.file().map(|status| status.file.key);
+        if room.selected.is_none() {
+            return Ok(room.targets.find(is_file_of_others).filter(|_| has_default).and_then(file_of));
+        }
+        let file = room.selected_line().and_then(file_of);
+        room.selected = None;
+        file.map(Some).ok_or("the selected message is not a file")
     }
 
     /// Offers to share a file that was dragged into the terminal, which pastes its path.

@@ -285,7 +285,7 @@ impl App {
         if room.is_marked_unread() || is_thread_marked {
             return;
         }
-        let concerning = room.active_transcript().on_screen().filter(|line| line.concern.is_some() && !line.folded);
+        let concerning = room.active_transcript().on_screen().filter(|line| line.concern.is_some());
         let keys: Vec<Key> = concerning.map(|line| line.key).filter(|key| !self.inbox.seen.contains(key)).collect();
         if keys.is_empty() {
             return;
@@ -304,9 +304,7 @@ impl App {
         let is_looking = self.room().filter(|room| self.focused && room.name == *name).is_some_and(|room| {
             let shown = room.active_transcript();
             let is_in_next_frame = shown.is_up_to_date() && shown.newest() == Some(line.key);
-            let is_on_screen = is_in_next_frame || shown.on_screen().any(|other| other.key == line.key);
-            let is_folded_away = line.folded && room.thread.is_none();
-            is_on_screen && !is_folded_away
+            is_in_next_frame || shown.on_screen().any(|other| other.key == line.key)
         });
         if is_looking || self.inbox.seen.contains(&line.key) {
             // No other program should notify of it either.

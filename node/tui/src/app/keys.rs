@@ -3,21 +3,20 @@
 use crossterm::event::{KeyCode, KeyEvent, KeyEventKind, KeyModifiers, MouseButton, MouseEvent, MouseEventKind};
 use distchat_client::command::Command;
 use distchat_client::escape::{visible, visible_start};
-use distchat_client::slash::COMMANDS;
 use distchat_client::text::with_bot;
 use distchat_node::{Key, MAX_BODY, links};
 
 use super::draw::{self, ClickTarget};
 use super::popup::Popup;
 use super::question::CANCEL;
-use super::{App, Effect};
-use crate::Direction;
+use super::{App, Effect, status};
 use crate::input::completion::{Completion, Vocabulary};
 use crate::input::modifiers::Modifiers::{self, Alt, Ctrl, CtrlAlt, Plain};
 use crate::lists::{ListContent, ListSource};
 use crate::room::RoomView;
 use crate::transcript::names::NICK_CHARS;
 use crate::transcript::page;
+use crate::{Direction, help};
 
 /// The authors of this many of the newest messages are the first candidates when a name is completed.
 const RECENT_MESSAGES: usize = 200;
@@ -26,35 +25,13 @@ const WHEEL_ROWS: isize = 3;
 /// The user is told how long a paste of more lines than this is, since the input shows only its end.
 const SHORT_PASTE_LINES: usize = 3;
 
-/// What `F1` shows besides the commands.
-const KEYS: &[(&str, &str)] = &[
-    ("Enter", "send; Alt-Enter or Ctrl-J starts a new line"),
-    ("Tab", "complete a name, room, command, path or :emoji"),
-    ("Up, Down", "go through what you typed before"),
-    ("Ctrl-U, Ctrl-Z", "clear the line, undo"),
-    ("PageUp, PageDown", "scroll; Ctrl-Home to the start, Ctrl-End to the newest"),
-    ("Ctrl-Up, Ctrl-Down", "select a message to reply or react to"),
-    ("Alt-E", "go to messages further up that arrived late"),
-    ("Alt-Up, Alt-Down", "previous or next room; Alt-1 to Alt-9 by number"),
-    ("Alt-A", "go to new messages, in other rooms first"),
-    ("Ctrl-K, Alt-I", "go to a room by its name; open the inbox"),
-    ("Alt-T, Alt-U, Alt-P", "selected message: its thread, mark unread, its author"),
-    ("Alt-L", "show plain lines to copy; any key returns"),
-    ("Alt-O", "show the links whole, to open or copy; or click one"),
-    ("F2", "show or hide the members"),
-    ("F3", "show past notices"),
-    ("Ctrl-L", "redraw the screen"),
-    ("Ctrl-D", "leave once somebody has your messages; Ctrl-C: now"),
-    ("○ ✓3/5 ✓", "who has received your message: nobody, 3 of 5, all"),
-    ("→", "your direct message is delivered when they are back"),
-];
-
 impl App {
     /// Handles a key.
     pub(crate) fn key(&mut self, key: KeyEvent) {
         if key.kind == KeyEventKind::Release {
             return;
         }
+        let Some(key) = self.input.resolve_prefix(key) else { return };
         let went_to_question = self.question_key(key);
         if went_to_question {
             return;
@@ -135,6 +112,14 @@ impl App {
     /// Dismisses the notices, and undoes one thing: the selection, the open thread, or the scrolling.
     fn escape(&mut self) {
         self.dismiss_notices();
+        if let Some(name) = status::taken_name(self) {
+            self.hints.kept_name = Some(name.to_owned());
+        }
+        // An edit that has changed something stays in the input, without a target.
+        let is_unchanged_edit = self.text_to_edit() == Some(self.input.editor.text());
+        if is_unchanged_edit {
+            self.input.editor.take();
+        }
         let Some(room) = self.room_mut() else { return };
         if room.selected.is_some() {
             room.selected = None;
@@ -179,7 +164,7 @@ impl App {
         self.move_reader(|room| room.selected = selected);
     }
 
-    fn go_to_late(&mut self) {
+    pub(super) fn go_to_late(&mut self) {
         let Some(room) = self.room_mut() else { return };
         room.close_thread();
         match room.transcript.jump_to_late() {
@@ -226,14 +211,7 @@ impl App {
     }
 
     pub(super) fn help(&mut self) {
-        let row = |(what, does): &(&str, &str)| format!("{what:20} {does}");
-        let mut lines: Vec<String> = KEYS.iter().map(row).collect();
-        lines.push(String::new());
-        lines.extend(COMMANDS.iter().map(|slash| row(&(slash.usage, slash.help))));
-        lines.push(String::new());
-        lines.push("Anything else is a message; // at its start stands for a slash.".to_owned());
-        lines.push("To select text with the mouse, hold Shift.".to_owned());
-        self.popup = Some(Popup::text("help", lines));
+        self.popup = Some(Popup::text("help", help::lines()));
     }
 
     fn complete(&mut self, under_way: Option<Completion>, direction: Direction) {
@@ -252,20 +230,21 @@ impl App {
     }
 
     fn vocabulary(&self) -> Vocabulary<'_> {
-        let room = self.room();
+        let rooms = self.rooms.names().filter_map(|room| self.node.teams.typed(room)).collect();
+        let Some(room) = self.room() else { return Vocabulary { rooms, nicks: Vec::new() } };
         // People who wrote last are the most likely to be addressed.
-        let mut nicks: Vec<&str> = Vec::new();
-        let speakers =
-            room.iter().flat_map(|room| room.active_transcript().entries().values().rev().take(RECENT_MESSAGES));
-        let members = room.iter().flat_map(|room| room.names.members());
-        let speakers = speakers.filter(|entry| !entry.own && entry.bot.is_none()).map(|entry| &*entry.nick);
-        for nick in speakers.chain(members.filter(|member| !member.own).map(|member| &*member.nick)) {
+        let recent = room.active_transcript().entries().values().rev().take(RECENT_MESSAGES);
+        let speakers = recent.filter(|line| !line.own && line.bot.is_none()).map(|line| (line.author, &line.nick));
+        let members = room.names.members().iter().filter(|member| !member.own);
+        let mut nicks = Vec::new();
+        for (author, nick) in speakers.chain(members.map(|member| (member.author, &member.nick))) {
+            let typed = room.names.typed(author, nick);
             // Names that would have to be escaped are not put into a message.
-            if !nicks.contains(&nick) && visible(nick) == nick {
-                nicks.push(nick);
+            if !nicks.contains(&typed) && visible(nick) == *nick {
+                nicks.push(typed);
             }
         }
-        Vocabulary { rooms: self.rooms.names().filter_map(|room| self.node.teams.typed(room)).collect(), nicks }
+        Vocabulary { rooms, nicks }
     }
 
     /// Handles a key while a popup is open. Returns whether the popup took it.

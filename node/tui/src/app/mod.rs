@@ -139,11 +139,14 @@ pub(super) struct NodeFacts {
     pub(super) capabilities: Capabilities,
     /// How many peers are connected.
     pub(super) peers: usize,
+    pub(super) is_offline: bool,
+    /// Whether this chat has asked for traces.
+    pub(super) is_tracing: bool,
     /// How far its clock is ahead of the others', if that is worth telling.
     clock_offset_ms: Option<i64>,
     contacts: Vec<Contact>,
     teams: TeamRooms,
-    state: ProfileState,
+    pub(super) state: ProfileState,
 }
 
 impl Default for NodeFacts {
@@ -151,6 +154,8 @@ impl Default for NodeFacts {
         Self {
             capabilities: Capabilities::ALL,
             peers: 0,
+            is_offline: false,
+            is_tracing: false,
             clock_offset_ms: None,
             contacts: Vec::new(),
             teams: TeamRooms::default(),
@@ -342,6 +347,7 @@ impl App {
     /// Makes the requests that follow from the present state. The driver calls this after every input.
     pub(super) fn request_what_is_due(&mut self) {
         self.end_typing();
+        self.update_targets();
         self.request_list();
         self.request_thread();
         self.request_inbox();
@@ -357,7 +363,6 @@ impl App {
         let current = self.rooms.current_name().cloned();
         for room in self.rooms.iter_mut().filter(|room| room.is_open()) {
             self.effects.extend(room.report_position(&self.node.state));
-            room.transcript.note_selection(room.selected);
 
             let is_current = Some(&room.name) == current.as_ref();
             let is_first_load = !room.transcript.is_loaded();

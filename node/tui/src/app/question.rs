@@ -2,9 +2,11 @@
 //!
 //! A question may appear while the user types on, so no key of ordinary typing answers it: text goes to the input and
 //! selects "cancel" again, and Enter alone cancels. No other popup hides a question, and a second one waits its turn.
+//!
+//! The question about people who wait for approval comes just as the user types hello to them, so that Enter leaves it open.
 
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
-use distchat_client::question::Question;
+use distchat_client::question::{Question, alert};
 use distchat_node::RoomName;
 
 use super::App;
@@ -34,6 +36,11 @@ fn asks_for_confirmation(question: &Question) -> bool {
 impl App {
     /// Asks a question about a room, which need not be the current one.
     pub(super) fn ask(&mut self, room: Option<RoomName>, question: Question) {
+        // The alert and `/here` ask the same.
+        let is_same = |open: &OpenQuestion| open.question.title == alert::HELD && open.room == room;
+        if question.title == alert::HELD && self.questions.iter().any(is_same) {
+            return;
+        }
         let asked = OpenQuestion { question, room, at: CANCEL };
         if self.questions.len() < MAX_QUESTIONS {
             return self.questions.push_back(asked);
@@ -47,9 +54,13 @@ impl App {
         let Some(asked) = self.questions.front_mut() else { return false };
         let at = asked.at;
         let last = asked.question.answers.len();
+        let interrupts_hello = asked.question.title == alert::HELD && at == CANCEL && !self.input.editor.is_empty();
         match key.code {
             KeyCode::Esc => self.answer(CANCEL),
             KeyCode::Char('c') if key.modifiers.contains(KeyModifiers::CONTROL) => self.answer(CANCEL),
+            KeyCode::Enter if interrupts_hello => {
+                self.notice("your message is kept; choose an answer with Down and Enter, or press Esc");
+            }
             KeyCode::Enter => self.answer(at),
             KeyCode::Up | KeyCode::BackTab => asked.at = at.saturating_sub(1),
             KeyCode::Down => asked.at = last.min(at + 1),
@@ -70,7 +81,7 @@ impl App {
         let chosen = if at == CANCEL { None } else { question.answers.into_iter().nth(at - 1) };
         let Some(answer) = chosen else {
             // Typing "yes" and Enter cancels, and the user must not believe that they have confirmed.
-            if is_confirmation && !self.input.editor.is_empty() {
+            if is_confirmation && question.title != alert::HELD && !self.input.editor.is_empty() {
                 self.notice("cancelled: nothing was done; the arrow keys choose an answer");
             }
             return self.return_to_input(room.as_ref(), &question.line);

@@ -6,6 +6,7 @@ use distchat_client::session::SessionOptions;
 use distchat_node::{Key, RoomName, StateChange};
 
 use super::list::Destination;
+use super::typed::NOTHING_SELECTED;
 use super::{App, Effect, IoRequest, popup::Popup};
 use crate::input::history::InputHistory;
 use crate::lists::ListSource;
@@ -18,6 +19,7 @@ impl App {
             // What was requested while the room was down may have failed.
             Some(room) => room.mark_stale(),
             None => {
+                self.hints.closed_rooms.retain(|closed| *closed != name);
                 let mut room = RoomView::new(name);
                 self.remembered.recall(&mut room);
                 room.apply_state(&self.node.state);
@@ -108,6 +110,9 @@ impl App {
         if let Some(room) = &current {
             self.switch(room);
         }
+        // The node opens private rooms by itself.
+        let public = self.node.state.joined.iter().filter(|room| room.is_public());
+        self.hints.closed_rooms = public.filter(|room| !self.rooms.contains(room)).cloned().collect();
         let others = rooms.into_iter().filter(|room| Some(room) != current.as_ref());
         self.rooms.open_later(others.collect());
         current
@@ -197,7 +202,7 @@ impl App {
         let from =
             selected.or_else(|| entries.values().rfind(|line| !line.is_by_user() && !line.muted).map(|line| line.key));
         let Some(key) = from else {
-            return self.error_notice("no message is selected: select one with Ctrl-Up");
+            return self.error_notice(NOTHING_SELECTED);
         };
         let is_read_in_thread = match &room.thread {
             Some(thread) => thread.has_marks && key != thread.key,
@@ -231,7 +236,7 @@ impl App {
     }
 
     /// Switches to another room with unread messages, preferably one in which the user is mentioned. If there is none,
-    /// goes to this room's unread divider.
+    /// goes to this room's unread divider, or else to its late messages.
     pub(super) fn go_to_news(&mut self) {
         let others = self.rooms.iter().filter(|room| !self.rooms.is_current(&room.name));
         let news = others.filter(|room| room.has_news()).max_by_key(|room| room.mentions > 0);
@@ -243,6 +248,7 @@ impl App {
         room.move_unread_divider();
         match room.unread_divider.filter(|divider| !room.transcript.is_last(*divider)) {
             Some(divider) => room.transcript.jump(divider),
+            None if room.transcript.unseen_late_count() > 0 => self.go_to_late(),
             None => self.notice("there are no new messages"),
         }
     }

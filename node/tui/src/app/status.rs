@@ -15,6 +15,8 @@ use crate::theme::Theme;
 const MIN_REPORTED_BACKLOG: u64 = 50;
 /// How many columns the name of another room may take.
 const OTHER_ROOM_WIDTH: usize = 16;
+/// How many of the joined rooms that are not open are named.
+const MAX_NAMED_ROOMS: usize = 5;
 
 /// Returns the status bar. On a narrow screen it also shows unread messages in other rooms.
 pub(super) fn line(app: &App, narrow: bool, with_audience: bool) -> Line<'static> {
@@ -31,6 +33,9 @@ pub(super) fn line(app: &App, narrow: bool, with_audience: bool) -> Line<'static
         let Audience { word, style, .. } = audience(app, room);
         say(word.to_owned(), style);
     }
+    if let Some(target) = app.describe_target() {
+        say(target, theme.strong);
+    }
     if app.is_quitting {
         say("leaving once somebody else has your messages".to_owned(), theme.warning);
     }
@@ -45,7 +50,14 @@ pub(super) fn line(app: &App, narrow: bool, with_audience: bool) -> Line<'static
         if room.is_silenced {
             say("silenced".to_owned(), plain);
         }
-        room_state(room, app.typists(), theme, &mut say);
+        if app.node.is_offline {
+            say("offline".to_owned(), theme.warning);
+        } else {
+            room_state(room, app.typists(), theme, &mut say);
+        }
+    }
+    if app.node.is_tracing {
+        say("tracing".to_owned(), plain);
     }
     if let Some(offset_ms) = app.node.clock_offset_ms {
         let direction = if offset_ms < 0 { "behind" } else { "ahead" };
@@ -172,6 +184,29 @@ pub(super) fn greeting(app: &App) -> Option<String> {
     Some(visible(&notice).into_owned())
 }
 
+/// Returns the user's name, or the one that their first message will get, if somebody who is online here has it, too.
+pub(super) fn taken_name(app: &App) -> Option<&str> {
+    let room = app.room()?;
+    let chosen = room.info.as_ref()?.nick.as_deref().or(app.node.state.nick.as_deref());
+    let name = chosen.or(app.hints.login.as_deref())?;
+    let is_taken = room.names.lookalikes(app.own, name).iter().any(|member| member.online);
+    let is_known = app.hints.kept_name.as_deref() == Some(name);
+    (is_taken && !is_known).then_some(name)
+}
+
+/// Says at the start which joined rooms are not open.
+pub(super) fn closed_rooms(app: &App) -> Option<String> {
+    let closed = &app.hints.closed_rooms;
+    let first = closed.first().filter(|_| app.hints.are_shown())?;
+    let mut names: Vec<String> = closed.iter().take(MAX_NAMED_ROOMS).map(ToString::to_string).collect();
+    if closed.len() > MAX_NAMED_ROOMS {
+        names.push(format!("{} more", closed.len() - MAX_NAMED_ROOMS));
+    }
+    let names = names.join(", ");
+    let text = format!("not open, so you miss their messages: {names}; type /join {first}, or start without --room");
+    Some(visible(&text).into_owned())
+}
+
 /// Says that another chat runs the same profile: at the start, and while the user is alone in a public room, where
 /// they may expect to meet that chat as a peer.
 pub(super) fn second_window(app: &App) -> Option<String> {
@@ -181,7 +216,7 @@ pub(super) fn second_window(app: &App) -> Option<String> {
 
 /// Tells a user who is alone where the others are, or how to find out.
 pub(super) fn nearby(app: &App) -> Option<String> {
-    let room = app.room().filter(|room| room.is_alone())?;
+    let room = app.room().filter(|room| room.is_alone() && !app.node.is_offline)?;
     // In a second window, the hint about the other chat explains why nobody is there.
     if room.suggests_doctor && app.hints.second_window.is_none() {
         return Some(nearby::DOCTOR.to_owned());

@@ -2,12 +2,13 @@
 
 use distchat_client::rpc::Problem;
 use distchat_client::text::inbox::TRUNCATED;
-use distchat_node::{Key, Line, RoomName, Thread, ThreadLevel, ThreadStatus};
+use distchat_node::{Key, RoomName, Thread, ThreadLevel, ThreadStatus};
 
+use super::typed::NOTHING_SELECTED;
 use super::{App, IoRequest};
 use crate::marks::Mark;
 use crate::thread_view::ThreadView;
-use crate::transcript::{Load, Loaded};
+use crate::transcript::{Load, Loaded, is_in_thread};
 
 /// Returns the lines of a thread that a load has asked for.
 fn requested_lines(thread: Thread, load: Load) -> Loaded {
@@ -16,24 +17,19 @@ fn requested_lines(thread: Thread, load: Load) -> Loaded {
     let root = if from_start { thread.root } else { None };
     // As in the room, lines of others that are dated in the future stay hidden.
     let due = root.into_iter().chain(thread.replies).filter(|line| line.own || !line.future);
-    let mut lines: Vec<Line> = due.collect();
-    for line in &mut lines {
-        line.folded = false;
-    }
-    Loaded { lines, roots: Vec::new(), from_start, to_end }
+    Loaded { lines: due.collect(), roots: Vec::new(), from_start, to_end }
 }
 
 impl App {
     /// Opens the thread of the selected line, or else the last one on the screen.
     pub(super) fn open_selected_thread(&mut self) {
         let root = self.room().and_then(|room| {
-            let last =
-                || room.active_transcript().on_screen().filter(|line| line.quote.is_some() || line.replies > 0).last();
+            let last = || room.active_transcript().on_screen().filter(|line| is_in_thread(line)).last();
             room.selected_line().or_else(last).map(|line| line.thread.unwrap_or(line.key))
         });
         match root {
             Some(key) => self.open_thread(key),
-            None => self.error_notice("no message is selected: select one with Ctrl-Up"),
+            None => self.error_notice(NOTHING_SELECTED),
         }
     }
 

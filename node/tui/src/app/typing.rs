@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use distchat_node::{AuthorId, RoomName, Typist};
 
 use super::{App, IoRequest};
-use crate::transcript::names::with_digits;
 
 /// How often the node is told again that the user is typing.
 const RENEWAL_MS: u64 = Typist::RENEWAL.as_secs() * 1000;
@@ -67,8 +66,8 @@ impl App {
         let room = self.room()?;
         let (authors, _) = self.typing.others.get(&room.name).filter(|(_, at)| self.now.abs_diff(*at) < STALE_MS)?;
         let name = |author: &AuthorId| match room.names.get(author) {
-            Some(member) if member.nick_shared => with_digits(*author, &member.nick),
-            Some(member) => room.names.listed(member),
+            Some(member) if member.nick_shared => room.names.shown(*author, &member.nick, member.nick_shared).text(),
+            Some(member) => room.names.listed(member).text(),
             None => "somebody".to_owned(),
         };
         Some(match &authors[..] {

@@ -2,6 +2,7 @@
 
 use distchat_client::emoji;
 use distchat_client::slash::{COMMANDS, Slash};
+use distchat_node::TaggedName;
 
 use crate::Direction;
 
@@ -19,7 +20,11 @@ pub(crate) struct Completion {
 pub(crate) struct Vocabulary<'a> {
     pub rooms: Vec<&'a str>,
     /// Names, beginning with those that are most likely meant.
-    pub(crate) nicks: Vec<&'a str>,
+    pub(crate) nicks: Vec<String>,
+}
+
+fn has_tag(candidate: &str) -> bool {
+    TaggedName::parse(candidate.trim_end_matches([':', ' '])).is_some()
 }
 
 impl Completion {
@@ -40,12 +45,19 @@ impl Completion {
         } else if word.is_empty() {
             Vec::new()
         } else if word.starts_with('@') {
-            fitting(known.nicks.iter().chain(&["here", "all"]).map(|nick| format!("@{nick} ")).collect())
+            fitting(
+                known.nicks.iter().map(String::as_str).chain(["here", "all"]).map(|nick| format!("@{nick} ")).collect(),
+            )
         } else if word.starts_with(':') && word.len() > 1 {
             emoji::starting_with(word.trim_matches(':')).into_iter().map(str::to_owned).collect()
         } else {
             let suffix = if head.trim().is_empty() { ": " } else { " " };
-            fitting(known.nicks.iter().map(|nick| format!("{nick}{suffix}")).collect())
+            let mut names = fitting(known.nicks.iter().map(|nick| format!("{nick}{suffix}")).collect());
+            // Without an `@`, a name with a tag would call all its namesakes.
+            for name in names.iter_mut().filter(|name| command.is_none() && has_tag(name)) {
+                name.insert(0, '@');
+            }
+            names
         };
         Self::among(candidates, word.len())
     }
@@ -79,7 +91,8 @@ mod tests {
 
     #[track_caller]
     fn check(before: &str, expect: &[&str]) {
-        let known = Vocabulary { rooms: vec!["general", "rust"], nicks: vec!["Ana", "andrea", "bob", "zoë"] };
+        let nicks = ["Ana", "andrea", "bob", "zoë", "sam#7f3a"].map(str::to_owned).into();
+        let known = Vocabulary { rooms: vec!["general", "rust"], nicks };
         let mut text = before.to_owned();
         let mut seen = Vec::new();
         if let Some(mut completion) = Completion::start(before, &known) {
@@ -114,6 +127,8 @@ mod tests {
         check("zo", &["zoë: "]);
         check("@a", &["@Ana ", "@andrea ", "@all "]);
         check("@h", &["@here "]);
+        check("sa", &["@sam#7f3a: "]);
+        check("/msg sa", &["/msg sam#7f3a "]);
         check("x", &[]);
         check("", &[]);
         check("hello ", &[]);

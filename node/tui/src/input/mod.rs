@@ -5,11 +5,12 @@ pub(super) mod editor;
 pub(super) mod history;
 pub(super) mod modifiers;
 
-use crossterm::event::KeyEvent;
+use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 
 use self::completion::Completion;
 use self::editor::Editor;
 use self::history::InputHistory;
+use self::modifiers::Modifiers;
 
 #[derive(Default)]
 pub(super) struct Input {
@@ -17,9 +18,25 @@ pub(super) struct Input {
     pub(super) history: InputHistory,
     /// The completion that the next Tab continues.
     pub(super) completion: Option<Completion>,
+    /// Whether the last key was Ctrl-X, which stands in for an Alt key that does not work.
+    is_alt_next: bool,
 }
 
 impl Input {
+    /// Returns the key that the user means, or `None` for Ctrl-X, which gives the next key the modifier Alt.
+    pub(super) fn resolve_prefix(&mut self, mut key: KeyEvent) -> Option<KeyEvent> {
+        let follows_prefix = std::mem::take(&mut self.is_alt_next);
+        match (key.code, Modifiers::of(key)) {
+            (KeyCode::Char('x'), Modifiers::Ctrl) => {
+                self.is_alt_next = true;
+                return None;
+            }
+            (_, Modifiers::Plain) if follows_prefix => key.modifiers |= KeyModifiers::ALT,
+            _ => {}
+        }
+        Some(key)
+    }
+
     /// Handles a key that edits the text or moves the cursor.
     pub(super) fn edit(&mut self, key: KeyEvent) {
         let before = self.editor.text();

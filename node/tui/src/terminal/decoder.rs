@@ -1,20 +1,30 @@
 //! Turns the bytes from a Unix terminal into input.
 //!
-//! `terminput` parses keys and the mouse. This adds the terminal's answer about its background, and text that is not UTF-8.
+//! `terminput` parses keys and the mouse. This adds the keys of rxvt and PuTTY, the terminal's answer about its background, text
+//! that is not UTF-8, and the time limits for a sequence that is split or never ends.
 
-use crossterm::event::Event;
+use std::time::Duration;
+
+use crossterm::event::{Event, KeyCode, KeyModifiers};
 
 use super::keyboard::TerminalInput;
 use crate::theme::ThemeChoice;
 
 const ESCAPE: u8 = 0x1b;
 const BELL: u8 = 0x07;
+const CTRL_C: u8 = 0x03;
 const PASTE_START: &[u8] = b"\x1b[200~";
 const PASTE_END: &[u8] = b"\x1b[201~";
 /// What the answer about the background begins with.
 const BACKGROUND: &[u8] = b"\x1b]11;";
 /// A longer answer has lost its end, and must not swallow what is typed.
 const MAX_ANSWER_BYTES: usize = 40;
+/// An escape with nothing after it for this long is the key Esc.
+const ESCAPE_TIMEOUT: Duration = Duration::from_millis(100);
+/// A sequence or a paste that pauses for this long has lost its end.
+const SEQUENCE_TIMEOUT: Duration = Duration::from_secs(1);
+/// No key types more bytes, apart from sequences.
+const MAX_CHARACTER_BYTES: usize = 4;
 
 /// Decodes bytes that arrive in pieces.
 #[derive(Debug, Default)]
@@ -26,13 +36,58 @@ pub(super) struct Decoder {
     has_sent_latin1: bool,
     /// Whether an answer has just ended with an escape. Most terminals send a backslash after it.
     expects_backslash: bool,
+    /// Whether another escape came before the pending one. That is Alt if the sequence of a key follows, and else Esc.
+    has_escape_before: bool,
+    /// Whether the last input was a paste that had paused for too long.
+    may_resume_paste: bool,
 }
 
 impl Decoder {
     /// Returns the input that these bytes complete. `is_cut_off` says that more bytes are waiting.
     pub(super) fn feed(&mut self, bytes: &[u8], is_cut_off: bool) -> Vec<TerminalInput> {
+        let is_pasting = self.pending.starts_with(PASTE_START);
+        if is_pasting && bytes == [CTRL_C] {
+            self.end_paste();
+        }
+        // The line breaks in the rest of a slow paste must not send anything.
+        let is_burst = bytes.len() > MAX_CHARACTER_BYTES && !bytes.starts_with(&[ESCAPE]);
+        let may_resume_paste = std::mem::take(&mut self.may_resume_paste);
+        if may_resume_paste && is_burst {
+            self.pending = PASTE_START.to_vec();
+        }
         self.push_all(bytes, is_cut_off);
         std::mem::take(&mut self.decoded)
+    }
+
+    /// Returns how long to wait for more bytes before [`Self::give_up`] is due. `None` is without a limit.
+    pub(super) fn patience(&self) -> Option<Duration> {
+        match &self.pending[..] {
+            [ESCAPE] => Some(ESCAPE_TIMEOUT),
+            [ESCAPE, b'[' | b'O', ..] => Some(SEQUENCE_TIMEOUT),
+            _ => None,
+        }
+    }
+
+    /// Returns what the pending bytes mean if nothing follows them.
+    pub(super) fn give_up(&mut self) -> Vec<TerminalInput> {
+        if self.pending.starts_with(PASTE_START) {
+            self.end_paste();
+            self.may_resume_paste = true;
+        } else if self.pending == [ESCAPE] {
+            self.decode_key();
+        } else {
+            tracing::debug!("the terminal has sent an incomplete sequence");
+            self.release_escape();
+            self.pending.clear();
+        }
+        std::mem::take(&mut self.decoded)
+    }
+
+    /// If an escape came before the pending one, it was the key Esc.
+    fn release_escape(&mut self) {
+        if std::mem::take(&mut self.has_escape_before) {
+            self.decoded.push(TerminalInput::Event(Event::Key(KeyCode::Esc.into())));
+        }
     }
 
     fn push_all(&mut self, bytes: &[u8], is_cut_off: bool) {
@@ -50,9 +105,13 @@ impl Decoder {
         self.pending.push(byte);
         // An empty arm waits for more bytes.
         match &self.pending[..] {
-            // The key Esc is this byte with nothing after it.
-            [ESCAPE] if has_more => {}
-            [ESCAPE] => self.decode_key(),
+            [ESCAPE] => {}
+            [ESCAPE, ESCAPE] => {
+                self.release_escape();
+                self.has_escape_before = true;
+                self.pending.pop();
+            }
+            [ESCAPE, b']'] => self.release_escape(),
             start if BACKGROUND.starts_with(start) => {}
             answer if answer.starts_with(BACKGROUND) => self.decode_answer(byte),
             // It began like the answer, but was the key Alt-], which has no meaning here.
@@ -61,6 +120,7 @@ impl Decoder {
                 self.pending.clear();
                 self.push_all(&rest, has_more);
             }
+            PASTE_START => self.release_escape(),
             paste if paste.starts_with(PASTE_START) => self.decode_paste(),
             // Not ASCII.
             [0x80..=0xff, ..] => self.decode_character(has_more),
@@ -69,14 +129,28 @@ impl Decoder {
     }
 
     fn decode_key(&mut self) {
-        match terminput::Event::parse_from(&self.pending) {
+        if let Some(sequence) = from_rxvt(&self.pending) {
+            self.pending = sequence;
+        }
+        let mut event = match terminput::Event::parse_from(&self.pending) {
             // The sequence is not complete yet.
             Ok(None) => return,
-            Ok(Some(event)) => {
-                self.decoded.extend(terminput_crossterm::to_crossterm(event).ok().map(TerminalInput::Event))
+            Ok(Some(event)) => terminput_crossterm::to_crossterm(event).ok(),
+            Err(_) => {
+                tracing::debug!("the terminal has sent an unknown sequence");
+                None
             }
-            Err(_) => tracing::debug!("the terminal has sent an unknown sequence"),
+        };
+        let is_sequence = matches!(self.pending[..], [ESCAPE, b'[' | b'O', ..]);
+        if let Some(Event::Key(key)) = &mut event
+            && is_sequence
+            && self.has_escape_before
+        {
+            key.modifiers |= KeyModifiers::ALT;
+            self.has_escape_before = false;
         }
+        self.release_escape();
+        self.decoded.extend(event.map(TerminalInput::Event));
         self.pending.clear();
     }
 
@@ -93,16 +167,21 @@ impl Decoder {
     }
 
     fn decode_paste(&mut self) {
-        let content = self.pending.strip_prefix(PASTE_START).and_then(|rest| rest.strip_suffix(PASTE_END));
-        let Some(content) = content else { return };
+        if self.pending.ends_with(PASTE_END) {
+            self.end_paste();
+        }
+    }
+
+    fn end_paste(&mut self) {
+        let paste = std::mem::take(&mut self.pending);
+        let content = paste.strip_prefix(PASTE_START).unwrap_or_default();
+        let content = content.strip_suffix(PASTE_END).unwrap_or(content);
         let is_utf8 = str::from_utf8(content).is_ok();
         let mut text = String::new();
         for chunk in content.utf8_chunks() {
             text.push_str(chunk.valid());
             text.extend(chunk.invalid().iter().copied().map(latin1));
         }
-        // Unlike `clear`, this frees the memory of a long paste.
-        self.pending = Vec::new();
         self.decoded.push(TerminalInput::Event(Event::Paste(text)));
         if !is_utf8 {
             self.note_latin1();
@@ -132,6 +211,24 @@ impl Decoder {
     }
 }
 
+/// If this is how rxvt sends a key with Shift or Ctrl, returns how xterm does.
+fn from_rxvt(sequence: &[u8]) -> Option<Vec<u8>> {
+    const SHIFT: u8 = b'2';
+    const CTRL: u8 = b'5';
+    const BOTH: u8 = b'6';
+
+    let (number, modifiers, end) = match sequence {
+        [ESCAPE, b'[', arrow @ b'a'..=b'd'] => (&b"1"[..], SHIFT, arrow.to_ascii_uppercase()),
+        [ESCAPE, b'O', arrow @ b'a'..=b'd'] => (&b"1"[..], CTRL, arrow.to_ascii_uppercase()),
+        [ESCAPE, b'[', number @ .., b'$'] => (number, SHIFT, b'~'),
+        [ESCAPE, b'[', number @ .., b'^'] => (number, CTRL, b'~'),
+        [ESCAPE, b'[', number @ .., b'@'] => (number, BOTH, b'~'),
+        _ => return None,
+    };
+    let is_number = !number.is_empty() && number.iter().all(u8::is_ascii_digit);
+    is_number.then(|| [&[ESCAPE, b'['], number, &[b';', modifiers, end]].concat())
+}
+
 fn latin1(byte: u8) -> char {
     let character = char::from(byte);
     if character.is_control() { char::REPLACEMENT_CHARACTER } else { character }
@@ -154,15 +251,25 @@ fn theme_for_background(colour: &str) -> Option<ThemeChoice> {
 
 #[cfg(test)]
 mod tests {
-    use crossterm::event::{KeyCode, MouseEventKind};
+    use crossterm::event::MouseEventKind;
 
     use super::*;
+
+    /// In place of a read: nothing comes for a long time.
+    const PAUSE: &[u8] = b"";
 
     /// Returns what the chat gets from these reads, as a text. Whatever is no character stands in brackets.
     fn decoded(reads: &[&[u8]]) -> String {
         let mut decoder = Decoder::default();
-        let inputs = reads.iter().flat_map(|bytes| decoder.feed(bytes, false));
+        let inputs = reads.iter().flat_map(|bytes| match *bytes {
+            PAUSE if decoder.patience().is_some() => decoder.give_up(),
+            bytes => decoder.feed(bytes, false),
+        });
         let shown = inputs.map(|input| match input {
+            TerminalInput::Event(Event::Key(key)) if !(key.modifiers - KeyModifiers::SHIFT).is_empty() => {
+                let held: Vec<&str> = key.modifiers.iter_names().map(|(name, _)| name).collect();
+                format!("[{} {:?}]", held.join(" "), key.code)
+            }
             TerminalInput::Event(Event::Key(key)) => match key.code {
                 KeyCode::Char(character) => character.to_string(),
                 code => format!("[{code:?}]"),
@@ -192,10 +299,44 @@ mod tests {
 
     #[test]
     fn sequences_are_no_text() {
-        assert_eq!(decoded(&[b"\x1b", b"\x1b[A\x1b[Za"]), "[Esc][Up][BackTab]a");
+        assert_eq!(decoded(&[b"\x1b", PAUSE, b"\x1b[A\x1b[Za"]), "[Esc][Up][BackTab]a");
         assert_eq!(decoded(&[b"\x1b]", b"\r"]), "[Enter]");
         // An old terminal reports the mouse's column as one byte.
         assert_eq!(decoded(&[b"\x1b[M`\xe9!a"]), "[wheel]a");
+    }
+
+    #[test]
+    fn sequence_is_the_same_wherever_it_is_split() {
+        for (bytes, expected) in [
+            (&b"\x1b[D"[..], "[Left]"),
+            (b"\x1ba", "[ALT Char('a')]"),
+            (b"\x1b[200~a\rb\x1b[201~", r#"[Event(Paste("a\rb"))]"#),
+            (b"\x1b\x1b[A", "[ALT Up]"),
+            (b"\x1b\x1bOB", "[ALT Down]"),
+            (b"\x1bOa\x1b[b", "[CONTROL Up][Down]"),
+            (b"\x1b[8^\x1b[7$x", "[CONTROL End][Home]x"),
+            (b"\x1b\x1b[<64;1;1M", "[Esc][wheel]"),
+            (b"\x1b\x1b[200~a\x1b[201~", r#"[Esc][Event(Paste("a"))]"#),
+        ] {
+            for at in 1..bytes.len() {
+                assert_eq!(decoded(&[&bytes[..at], &bytes[at..], PAUSE]), expected, "{bytes:?} at {at}");
+            }
+        }
+    }
+
+    #[test]
+    fn keyboard_recovers_from_a_sequence_without_an_end() {
+        assert_eq!(decoded(&[b"\x1b\x1b", PAUSE, b"a"]), "[Esc][Esc]a");
+        assert_eq!(decoded(&[b"\x1b[1;", PAUSE, b"a"]), "a");
+        assert_eq!(decoded(&[b"\x1b[200~one", PAUSE, b"\r"]), r#"[Event(Paste("one"))][Enter]"#);
+        assert_eq!(decoded(&[b"\x1b[200~one", b"\x03"]), r#"[Event(Paste("one"))][CONTROL Char('c')]"#);
+    }
+
+    #[test]
+    fn rest_of_a_slow_paste_is_pasted() {
+        let slow = decoded(&[b"\x1b[200~one", PAUSE, b"\rtwo\r\x1b[201~", b"!"]);
+        assert_eq!(slow, r#"[Event(Paste("one"))][Event(Paste("\rtwo\r"))]!"#);
+        assert_eq!(decoded(&[b"\x1b[200~one", PAUSE, b"\x1b[201~a"]), r#"[Event(Paste("one"))]a"#);
     }
 
     #[test]

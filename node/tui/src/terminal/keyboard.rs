@@ -1,4 +1,4 @@
-//! Input from the terminal: keys, mouse events, pastes, changes of focus and size.
+//! Input from the terminal: keys, mouse events, pastes, changes of focus and size, and the signals of job control.
 //!
 //! A thread of its own waits for it, and nothing else reads from the terminal. crossterm's `EventStream` also has such
 //! a thread, but each poll of the stream tries to take the lock that the thread holds, and yields the processor up to
@@ -21,6 +21,10 @@ const QUEUE: usize = 64;
 pub(crate) enum TerminalInput {
     Event(Event),
     Resized,
+    /// The process is asked to stop, as by `kill -TSTP`.
+    Stop,
+    /// The process runs again, and a shell may have used the terminal meanwhile.
+    Continued,
     /// The answer to [`Screen::ask_for_background`](super::screen::Screen::ask_for_background).
     Background(ThemeChoice),
     /// The last text was not UTF-8, and was read as Latin-1.
@@ -31,7 +35,35 @@ pub(crate) enum TerminalInput {
 pub(crate) struct Keyboard {
     queue: mpsc::Receiver<io::Result<TerminalInput>>,
     #[cfg(unix)]
+    signals: TerminalSignals,
+}
+
+#[cfg(unix)]
+struct TerminalSignals {
     resizes: tokio::signal::unix::Signal,
+    stops: tokio::signal::unix::Signal,
+    continuations: tokio::signal::unix::Signal,
+}
+
+#[cfg(unix)]
+impl TerminalSignals {
+    fn listen() -> io::Result<Self> {
+        use rustix::process::Signal;
+        use tokio::signal::unix::{SignalKind, signal};
+
+        let listen = |kind: Signal| signal(SignalKind::from_raw(kind.as_raw()));
+        Ok(Self { resizes: listen(Signal::WINCH)?, stops: listen(Signal::TSTP)?, continuations: listen(Signal::CONT)? })
+    }
+
+    /// Cancel safe.
+    async fn next(&mut self) -> Option<TerminalInput> {
+        tokio::select! {
+            biased;
+            received = self.continuations.recv() => received.map(|()| TerminalInput::Continued),
+            received = self.stops.recv() => received.map(|()| TerminalInput::Stop),
+            received = self.resizes.recv() => received.map(|()| TerminalInput::Resized),
+        }
+    }
 }
 
 impl Keyboard {
@@ -48,18 +80,18 @@ impl Keyboard {
         Ok(Self {
             queue,
             #[cfg(unix)]
-            resizes: tokio::signal::unix::signal(tokio::signal::unix::SignalKind::window_change())?,
+            signals: TerminalSignals::listen()?,
         })
     }
 
     /// Returns the next input, or `None` when the terminal is gone. Cancel safe.
     pub(crate) async fn next(&mut self) -> Option<io::Result<TerminalInput>> {
         #[cfg(unix)]
-        let resized = self.resizes.recv();
+        let signal = self.signals.next();
         #[cfg(not(unix))]
-        let resized = std::future::pending::<Option<()>>();
+        let signal = std::future::pending::<Option<TerminalInput>>();
         tokio::select! {
-            Some(()) = resized => Some(Ok(TerminalInput::Resized)),
+            Some(input) = signal => Some(Ok(input)),
             input = self.queue.recv() => input,
         }
     }
@@ -73,16 +105,19 @@ fn forward(inputs: &mpsc::Sender<io::Result<TerminalInput>>) -> io::Result<()> {
     let mut decoder = super::decoder::Decoder::default();
     let mut buffer = [0; 1024];
     loop {
-        // Another program may have left the terminal in the mode in which a read does not wait.
-        distchat_client::stdio::input::wait_for_stdin(None);
-        let count = match read(io::stdin(), &mut buffer) {
-            Ok(0) | Err(Errno::IO) => return Ok(()),
-            Ok(count) => count,
-            Err(Errno::INTR | Errno::AGAIN) => continue,
-            Err(error) => return Err(error.into()),
+        // Also without a time limit: another program may have left the terminal in the mode in which a read does not wait.
+        let has_input = distchat_client::stdio::input::wait_for_stdin(decoder.patience());
+        let decoded = if has_input {
+            match read(io::stdin(), &mut buffer) {
+                Ok(0) | Err(Errno::IO) => return Ok(()),
+                Ok(count) => decoder.feed(buffer.get(..count).unwrap_or_default(), count == buffer.len()),
+                Err(Errno::INTR | Errno::AGAIN) => continue,
+                Err(error) => return Err(error.into()),
+            }
+        } else {
+            decoder.give_up()
         };
-        let is_cut_off = count == buffer.len();
-        for input in decoder.feed(buffer.get(..count).unwrap_or_default(), is_cut_off) {
+        for input in decoded {
             if inputs.blocking_send(Ok(input)).is_err() {
                 return Ok(());
             }
@@ -93,12 +128,10 @@ fn forward(inputs: &mpsc::Sender<io::Result<TerminalInput>>) -> io::Result<()> {
 /// Passes on the input until the console or the chat is gone. Blocks.
 #[cfg(windows)]
 fn forward(inputs: &mpsc::Sender<io::Result<TerminalInput>>) -> io::Result<()> {
-    use crossterm::event::{poll, read};
-
+    let mut console = super::console::ConsoleInput::open()?;
     loop {
-        let read_within =
-            |timeout| -> io::Result<Option<Event>> { if poll(timeout)? { read().map(Some) } else { Ok(None) } };
-        for event in super::paste::detect(read()?, read_within)? {
+        let first = console.read()?;
+        for event in super::paste::detect(first, |timeout| console.read_within(timeout))? {
             if inputs.blocking_send(Ok(TerminalInput::Event(event))).is_err() {
                 return Ok(());
             }

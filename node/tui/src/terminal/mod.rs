@@ -1,6 +1,10 @@
 //! The terminal: keys and pastes come in, frames and notifications go out.
 
 mod backend;
+#[cfg(windows)]
+mod console;
+#[cfg(any(windows, test))]
+mod console_keys;
 #[cfg(unix)]
 mod decoder;
 pub mod gate;

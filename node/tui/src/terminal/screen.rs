@@ -2,7 +2,7 @@
 //!
 //! A terminal may take long to accept a frame, or never accept it: the user has pressed Ctrl-S, or a connection hangs.
 //! So a separate thread writes the frames, and a new one is made only when it has taken the last one. However the
-//! program ends, the terminal is restored.
+//! program ends, the terminal is restored, and also while the process is stopped.
 
 use std::collections::BTreeSet;
 use std::io::Write;
@@ -31,6 +31,9 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 /// OSC 11, which asks for the colour of the background.
 const BACKGROUND_QUERY: &[u8] = b"\x1b]11;?\x1b\\";
 const BELL: &[u8] = b"\x07";
+/// These save and set, and restore, xterm's mode 1036. Without it, Alt-A types `á`.
+const XTERM_ALT_ON: &[u8] = b"\x1b[?1036s\x1b[?1036h";
+const XTERM_ALT_BACK: &[u8] = b"\x1b[?1036r";
 
 /// Whether the terminal has to be restored.
 static TAKEN: AtomicBool = AtomicBool::new(false);
@@ -47,6 +50,12 @@ pub fn is_supported() -> bool {
         #[cfg(not(windows))]
         None => false,
     }
+}
+
+/// Many terminals call themselves `xterm`, but only xterm itself sets this variable. A multiplexer inherits it, and changes `TERM`.
+fn is_xterm() -> bool {
+    let has_xterm_name = std::env::var("TERM").is_ok_and(|term| term.starts_with("xterm"));
+    has_xterm_name && std::env::var_os("XTERM_VERSION").is_some()
 }
 
 /// The buffer in which a frame is composed.
@@ -97,14 +106,37 @@ impl Screen {
 
     fn set_up(mouse: bool) -> std::io::Result<Self> {
         let mut bytes = FrameBuffer::default();
-        queue!(bytes, EnterAlternateScreen, EnableBracketedPaste, EnableFocusChange)?;
-        if mouse {
-            bytes.queue(EnableMouseCapture)?;
-        }
+        queue_modes(&mut bytes, mouse)?;
         let terminal = Terminal::new(backend::WidthSafeBackend::new(bytes.clone()))?;
         let (frames, queue) = mpsc::channel(1);
         let writer = std::thread::Builder::new().name("screen".to_owned()).spawn(move || write(queue))?;
         Ok(Self { terminal, bytes, stale: false, doubtful: BTreeSet::new(), frames, writer: Some(writer), mouse })
+    }
+
+    /// Restores the terminal, and stops the process. Returns when it is continued.
+    pub(crate) async fn stop_process(&self) -> std::io::Result<()> {
+        let stop = || {
+            restore();
+            #[cfg(unix)]
+            rustix::process::kill_process(rustix::process::getpid(), rustix::process::Signal::STOP)?;
+            Ok(())
+        };
+        tokio::task::spawn_blocking(stop).await?
+    }
+
+    /// Takes over the terminal again after a stop. In the background, this stops the process until it is in the foreground.
+    pub(crate) async fn take_again(&mut self) -> std::io::Result<()> {
+        let take = || {
+            // This waits for the foreground. Before that, the modes are those of the shell's prompt, and must not be saved.
+            #[cfg(unix)]
+            rustix::io::retry_on_intr(|| rustix::termios::tcdrain(std::io::stdin()))?;
+            // After a SIGSTOP, nothing was restored, and crossterm believes that the mode is still raw.
+            restore();
+            enable_raw_mode()
+        };
+        tokio::task::spawn_blocking(take).await??;
+        TAKEN.store(true, Ordering::SeqCst);
+        queue_modes(&mut self.bytes, self.mouse)
     }
 
     /// Waits until the writer has taken the last frame, for ever if the terminal is gone. Cancel safe.
@@ -192,11 +224,24 @@ impl Drop for Screen {
     }
 }
 
+/// Queues the modes that [`restore`] ends.
+fn queue_modes(bytes: &mut FrameBuffer, mouse: bool) -> std::io::Result<()> {
+    queue!(bytes, EnterAlternateScreen, EnableBracketedPaste, EnableFocusChange)?;
+    if mouse {
+        bytes.queue(EnableMouseCapture)?;
+    }
+    if is_xterm() {
+        bytes.write_all(XTERM_ALT_ON)?;
+    }
+    Ok(())
+}
+
 /// The work of the writer's thread.
 fn write(mut frames: mpsc::Receiver<Vec<u8>>) {
     while let Some(frame) = frames.blocking_recv() {
         WRITING.store(true, Ordering::SeqCst);
-        let written = write_to_terminal(&frame);
+        // A frame from before a stop must not land on the shell's screen.
+        let written = if TAKEN.load(Ordering::SeqCst) { write_to_terminal(&frame) } else { Ok(()) };
         WRITING.store(false, Ordering::SeqCst);
         if written.is_err() {
             // Without a terminal there is nobody to tell. Its loss also arrives as a signal.
@@ -224,6 +269,9 @@ pub fn restore() {
     let mut bytes = Vec::new();
     // On Windows this is a call to the console, which fails if the mouse was never captured. The rest must still follow.
     let _ = bytes.queue(DisableMouseCapture);
+    if is_xterm() {
+        bytes.extend(XTERM_ALT_BACK);
+    }
     // Writing to memory cannot fail, and nothing can be done about errors further down.
     let _ = queue!(
         bytes,

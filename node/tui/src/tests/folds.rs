@@ -1,76 +1,99 @@
-//! Scenes in which a thread grows while the user does something else.
+//! Scenes with a thread that is long enough to be folded.
 
-use crossterm::event::{KeyCode, KeyModifiers};
-use distchat_node::{Change, Form, Line, Message, Post, Update};
+use crossterm::event::KeyCode;
+use distchat_node::{Change, Concern, Event, Form, Line, Message, Post, Update};
 use distchat_samples::room_name;
 
-use super::scene::{OWN, Scene, message, who};
+use super::scene::{OWN, Scene, message};
 
-const MUTED: u8 = 4;
+const BOB: u8 = 3;
 
-fn question() -> Message {
-    message(0, 2, "lunch?")
+/// Returns a question with this many replies.
+fn root(replies: u32) -> Line {
+    let mut root = Line::from(message(0, 2, "lunch?"));
+    root.replies = replies;
+    root
 }
 
-/// Reports the reply with this number as a node does.
-fn reply_arrives(scene: &mut Scene, number: u32, reply: Message) {
-    let mut root = Line::from(question());
-    root.replies = number;
-    let mut line = Line::from(Message { form: Form::Reply(root.key), ..reply });
-    line.thread = Some(root.key);
-    line.folded = number > 1;
-    line.muted = line.author == who(MUTED);
-    for change in [Change::Added(line.into()), Change::Changed(root.into())] {
-        scene.app.update(Update::Line { room: room_name("general"), change });
+fn reply(number: u32, by: u8) -> Line {
+    let root = root(0).key;
+    let mut line =
+        Line::from(Message { form: Form::Reply(root), ..message(number.into(), by, &format!("dish{number}")) });
+    line.thread = Some(root);
+    line.folded = true;
+    line
+}
+
+fn store(scene: &mut Scene, lines: impl IntoIterator<Item = Line>) {
+    let history = scene.history.entry(room_name("general")).or_default();
+    history.extend(lines.into_iter().map(|line| (line.key, line)));
+}
+
+/// Returns a chat that has loaded a thread with these replies.
+fn loaded(replies: Vec<Line>) -> Scene {
+    let mut scene = Scene::new(80, 40);
+    store(&mut scene, [root(replies.len() as u32)]);
+    store(&mut scene, replies);
+    scene.settle();
+    scene
+}
+
+fn by_bob(count: u32) -> Vec<Line> {
+    (1..=count).map(|number| reply(number, BOB)).collect()
+}
+
+fn shown_dishes(scene: &Scene) -> Vec<u32> {
+    let screen = scene.screen();
+    screen.split_whitespace().filter_map(|word| word.strip_prefix("dish")?.parse().ok()).collect()
+}
+
+#[test]
+fn thread_folds_from_six_replies_on() {
+    assert_eq!(shown_dishes(&loaded(by_bob(5))), [1, 2, 3, 4, 5]);
+    let scene = loaded(by_bob(6));
+    assert_eq!(shown_dishes(&scene), [6]);
+    scene.shows("↳ 6 replies to ana: lunch? · Alt-T opens");
+}
+
+#[test]
+fn thread_that_fills_several_loads_has_one_row() {
+    assert_eq!(shown_dishes(&loaded(by_bob(700))), [700]);
+}
+
+#[test]
+fn own_replies_and_those_that_concern_the_user_are_not_folded() {
+    let mut replies = by_bob(8);
+    replies[1] = reply(2, OWN);
+    replies[3].concern = Some(Concern::Mention);
+    let mut scene = loaded(replies);
+    assert_eq!(shown_dishes(&scene), [2, 4, 8]);
+    scene.types("/edit soup");
+    scene.press(KeyCode::Enter);
+    assert_eq!(scene.posted(), [Post::Edit { to: reply(2, OWN).key, text: "soup".to_owned() }]);
+}
+
+#[test]
+fn reply_that_was_shown_stays_through_new_replies_and_a_reload() {
+    let mut scene = loaded(by_bob(6));
+    for number in 7..=8 {
+        store(&mut scene, [reply(number, BOB), root(number)]);
+        for change in [Change::Added(reply(number, BOB).into()), Change::Changed(root(number).into())] {
+            scene.app.update(Update::Line { room: room_name("general"), change });
+        }
     }
     scene.settle();
+    assert_eq!(shown_dishes(&scene), [6, 7, 8]);
+    scene.app.event(Event::Lagged { missed: 1 });
+    scene.settle();
+    assert_eq!(shown_dishes(&scene), [6, 7, 8]);
 }
 
 #[test]
-fn reply_is_not_folded_while_it_is_edited() {
-    let mut scene = Scene::new(80, 24).with_history([question()]);
-    let own = message(1, OWN, "pizza");
-    reply_arrives(&mut scene, 1, own.clone());
-    scene.types("/edit");
-    scene.press(KeyCode::Enter);
-    reply_arrives(&mut scene, 2, message(2, 3, "soup"));
-    scene.types("!");
-    scene.press(KeyCode::Enter);
-    assert_eq!(scene.posted(), [Post::Edit { to: own.key, text: "pizza!".to_owned() }]);
-    scene.draw();
-    scene.shows("↳ 2 replies to ana");
-    scene.shows_not("pizza");
-}
-
-#[test]
-fn row_of_a_thread_stays_until_the_reader_moves() {
-    let others = (10..60).map(|second| message(second, 3, "something else"));
-    let mut scene = Scene::new(80, 24).with_history(others.chain([question()]));
-    reply_arrives(&mut scene, 1, message(2, 3, "soup"));
-    // This one was written first, and comes second.
-    reply_arrives(&mut scene, 2, message(1, 3, "pizza"));
-    scene.key(KeyCode::Home, KeyModifiers::CONTROL);
-    scene.shows("↳ 2 replies to ana");
-    scene.shows_not("pizza");
-
-    reply_arrives(&mut scene, 3, message(70, 3, "salad"));
-    scene.shows("soup");
-    scene.key(KeyCode::End, KeyModifiers::CONTROL);
-    scene.shows("↳ 3 replies to ana");
-    scene.shows("salad");
-    scene.key(KeyCode::Home, KeyModifiers::CONTROL);
-    scene.shows_not("soup");
-}
-
-#[test]
-fn thread_has_a_row_although_its_newest_reply_is_muted() {
-    let mut scene = Scene::new(80, 24).with_history([question()]);
-    reply_arrives(&mut scene, 1, message(1, 3, "soup"));
-    reply_arrives(&mut scene, 2, message(2, MUTED, "spam"));
-    scene.draw();
-    scene.shows("↳ 2 replies to ana");
-    scene.shows_not("spam");
-    scene.types("/reply yes");
-    scene.press(KeyCode::Enter);
-    assert_eq!(scene.posted(), [Post::Reply { to: question().key, text: "yes".to_owned() }]);
+fn muted_reply_is_no_row() {
+    let mut replies = by_bob(7);
+    replies[6] = reply(7, 4);
+    let mut scene = loaded(replies);
+    scene.mute(4, true);
+    assert_eq!(shown_dishes(&scene), [6]);
+    scene.shows("↳ 7 replies");
 }

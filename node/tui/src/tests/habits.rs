@@ -25,13 +25,13 @@ fn changes_leave_quiet_lines_that_fold() {
     scene.members[2].online = false;
     scene.members[3].online = true;
     scene.settle();
-    for line in ["ana is now anna", "bob left", "carol joined"] {
+    for line in ["ana is now anna", "bob is offline", "carol is online"] {
         scene.shows(line);
     }
     let topic = RoomTopic { key: message(9, 3, "").key, author: who(3), text: "whales".into() };
     scene.app.event(Event::Topic { room: room_name("general"), topic });
     scene.arrives(message(3601, 2, "second"));
-    scene.shows("joins: 1, leaves: 1, new names: 1");
+    scene.shows("came online: 1, new names: 1, went offline: 1");
     scene.now += 5000;
     scene.settle();
     scene.room("general", RoomState::Restarted);
@@ -46,7 +46,7 @@ fn empty_room_shows_who_has_come() {
     let mut scene = Scene::new(80, 24).with_history([]);
     scene.members.push(member(5, "dave", true));
     scene.settle();
-    scene.shows("dave joined");
+    scene.shows("dave is online");
 }
 
 #[test]
@@ -142,7 +142,7 @@ fn webhook_in_a_left_room_does_not_pass_for_its_owner() {
     let mut line = Line::from(message(0, 2, "@me look"));
     line.bot = Some("ci".parse().unwrap());
     scene.app.update(Update::Notification { room, line: Box::new(line) });
-    let expected = format!("[bot] ci via ana·{} in acme/dev", who(2).short());
+    let expected = format!("[bot] ci via ana#{} in acme/dev", who(2).short());
     let effects = &scene.app.effects;
     assert!(matches!(effects.last(), Some(Effect::Notify { title, .. }) if *title == expected), "{effects:?}");
 }

@@ -241,6 +241,7 @@ impl Scene {
         if let Some(quote) = &mut line.quote {
             quote.line = history.get(&quote.key).cloned().map(Box::new);
         }
+        line.among_read = line.delay.is_some() && Some(line.key) <= self.state.read(&room);
         history.insert(line.key, line.clone());
         line.muted = self.state.is_muted(&room, line.author);
         self.update(Update::Line { room, change: Change::Added(line.into()) });
@@ -446,6 +447,7 @@ impl Scene {
                 loaded.lines.extend(behind);
             }
         }
+        loaded.roots = loaded.lines.iter().filter_map(|line| all.get(&line.thread?).cloned()).collect();
         loaded.lines = self.with_mutes(&room, loaded.lines);
         self.app.done(EffectResult::Loaded { room, number, result: Ok(loaded) });
     }

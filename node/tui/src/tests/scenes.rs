@@ -26,8 +26,13 @@ fn busy(width: u16, height: u16) -> Scene {
         message(5, 3, "not yet"),
         message(DAY, 2, "good morning"),
         Message { form: Form::Action, ..message(DAY + 1, 3, "yawns") },
-        Message { delay: Some(Duration::from_secs(400)), ..message(DAY + 2, 4, "I was offline when I wrote this") },
     ]);
+    let written_offline = message(DAY + 2, 4, "I was offline when I wrote this");
+    let mut late = distchat_node::Line::from(Message { delay: Some(Duration::from_secs(400)), ..written_offline });
+    late.among_read = true;
+    scene.history.entry(room_name("general")).or_default().insert(late.key, late);
+    scene.app.event(Event::Lagged { missed: 1 });
+    scene.settle();
     scene.members.push(member(5, "аna", true));
     scene.app.event(Event::Peer {
         peer_id: distchat_samples::peer_id(1),
@@ -756,7 +761,7 @@ fn nothing_hostile_is_drawn() {
 #[test]
 fn authors_with_the_same_nick_are_told_apart() {
     let scene = busy(120, 30);
-    scene.shows(&format!("ana·{}", who(2).short()));
-    scene.shows(&format!("≈аna·{}", who(5).short()));
+    scene.shows(&format!("≈ana#{:.4}", who(2).short()));
+    scene.shows(&format!("≈аna#{:.4}", who(5).short()));
     scene.shows("bob │ not yet");
 }

@@ -1,22 +1,24 @@
 //! The part of a room's transcript that is in memory.
 //!
 //! It is a window over the history: `entries` holds all messages in the covered range, in the transcript's order,
-//! except for those of muted authors, those dated in the future, and folded replies. When the reader comes near an end of the window,
-//! more is loaded, and what is far away is dropped. So the window stays small however long the history is.
+//! except for those of muted authors, those dated in the future, folded replies, and files that a reply shows.
+//! When the reader comes near an end of the window, more is loaded, and what is far away is dropped. So the window stays small
+//! however long the history is.
 //!
 //! A message may arrive anywhere in the transcript. While the user reads older messages, nothing is inserted between
 //! the lines on the screen: it waits in `held` until the reader moves.
 //!
 //! A *place* is a key, with or without a message. The reader *follows* while the screen stays at the newest messages. A
-//! *late* message was delayed on its way, and so may land above the screen. A line's *delivery* says which peers have it.
+//! *late* message has landed among those that were read, perhaps above the screen. A line's *delivery* says which peers have it.
 
 pub(super) mod files;
-mod folds;
+pub(super) mod folds;
 pub(super) mod names;
 pub(super) mod notes;
 pub(super) mod page;
 pub(super) mod rows;
 pub(super) mod styled;
+pub(super) mod traces;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -24,7 +26,7 @@ use std::time::Duration;
 
 use distchat_node::{AuthorId, Body, Key, Line, MessageId, Timestamp};
 
-use self::folds::Folds;
+use self::folds::{Folds, may_fold};
 use crate::Direction;
 
 /// How many messages the window holds before those that are far away are dropped.
@@ -44,6 +46,9 @@ const MAX_LATE: usize = 1_000;
 const CONTEXT_ROWS: isize = 3;
 /// A smaller delay is not mentioned: messages overtake each other on the way.
 const MIN_SHOWN_DELAY: Duration = Duration::from_secs(2);
+
+/// How many of the user's own lines the reading position stays behind, at most. The node reads them for each count.
+const MAX_OWN_AFTER_POSITION: usize = 20;
 
 /// The place after every message.
 const END: Key = Key { time: Timestamp(u64::MAX), id: MessageId([0xff; 32]) };
@@ -85,7 +90,7 @@ pub(super) enum Load {
 pub(super) struct Loaded {
     /// In the transcript's order.
     pub(super) lines: Vec<Line>,
-    /// The first lines of the threads that are folded among them.
+    /// The first lines of the threads that may be folded among them.
     pub(super) roots: Vec<Line>,
     /// Whether the room has nothing before these messages, and nothing after them.
     pub(super) from_start: bool,
@@ -101,8 +106,7 @@ pub(super) struct Transcript {
     covered: Option<(Key, Key)>,
     position: ScrollPosition,
     visible: Option<VisibleRange>,
-    /// Changes that would move the rows on the screen: new lines between them, replies that take a row away, and lines with
-    /// new reactions of others.
+    /// Changes that would move the rows on the screen: new lines between them, and lines with new reactions of others.
     held: BTreeMap<Key, Arc<Line>>,
     /// Whether `held` has had to drop lines. The window is then loaded again when the reader moves.
     has_held_overflowed: bool,
@@ -122,8 +126,18 @@ pub(super) struct Transcript {
 }
 
 /// Returns how much later than it was written a message arrived, if that is worth mentioning.
-pub(super) fn lateness(line: &Line) -> Option<Duration> {
+pub(super) fn notable_delay(line: &Line) -> Option<Duration> {
     line.delay.filter(|delay| *delay >= MIN_SHOWN_DELAY)
+}
+
+/// Whether a line is a reply, or has any.
+pub(super) fn is_in_thread(line: &Line) -> bool {
+    line.quote.is_some() || line.replies > 0
+}
+
+/// Returns the delay of a late message.
+fn lateness(line: &Line) -> Option<Duration> {
+    notable_delay(line).filter(|_| line.among_read)
 }
 
 impl Transcript {
@@ -137,13 +151,15 @@ impl Transcript {
     }
 
     /// If a line stands for its folded thread, returns the first line of that thread.
-    fn root_of_row(&self, line: &Line) -> Option<&Line> {
-        if line.folded { self.folds.root(line.thread?) } else { None }
+    pub(super) fn root_of_row(&self, line: &Line) -> Option<&Line> {
+        self.folds.root_of_row(line)
     }
 
-    /// Keeps the selected line from being folded away.
-    pub(super) fn note_selection(&mut self, selected: Option<Key>) {
-        self.folds.select(selected, &mut self.entries);
+    /// Returns the reply that shows a file in its thread.
+    pub(super) fn reply_with_file(&self, file: Key) -> Option<Key> {
+        let mut later = self.entries.range(file..).map(|(_, line)| line);
+        let reply = later.find(|line| line.attachment.as_ref().is_some_and(|attached| attached.key == file))?;
+        Some(reply.key)
     }
 
     pub(super) fn visible_range(&self) -> Option<VisibleRange> {
@@ -189,9 +205,28 @@ impl Transcript {
         self.entries.last_key_value().map(|(key, _)| *key)
     }
 
-    /// Whether nothing comes after that place.
+    /// Returns where the reading position stands when the window is read: before the user's own last lines. Writing is no
+    /// proof of having read what others have written before, and what may be still on its way.
+    pub(super) fn reading_end(&self) -> Option<Key> {
+        let newest_first = self.entries.values().rev().enumerate();
+        for (own_after, line) in newest_first {
+            if !line.is_by_user() || own_after == MAX_OWN_AFTER_POSITION {
+                return Some(line.key);
+            }
+        }
+        self.covered.map(|(from, _)| from)
+    }
+
+    /// Returns the first line of others after that place. An unread divider at that place is drawn above it.
+    pub(super) fn first_unread(&self, after: Key) -> Option<Key> {
+        let mut later = self.entries.range(after.next()..);
+        later.find(|(_, line)| !line.is_by_user()).map(|(key, _)| *key)
+    }
+
+    /// Whether no line of others comes after that place.
     pub(super) fn is_last(&self, key: Key) -> bool {
-        self.is_to_end() && self.newest().is_none_or(|newest| newest <= key)
+        let has_gap = !self.covers(key) && !self.entries.is_empty();
+        self.is_to_end() && !has_gap && self.first_unread(key).is_none()
     }
 
     /// Returns the messages that are held back.
@@ -222,14 +257,14 @@ impl Transcript {
             .map(|(_, line)| &**line)
     }
 
-    /// Whether the first message after that place was on the screen in the last frame, with the place for a divider above it.
+    /// Whether the first line of others after that place was on the screen in the last frame, with the place for a divider above it.
     pub(super) fn shows_after(&self, key: Key) -> bool {
         if !self.covers(key) {
             return false;
         }
-        let Some((next, _)) = self.entries.range(key.next()..).next() else { return false };
-        let shows_row_above = self.visible.is_some_and(|visible| visible.first < *next || visible.row_offset < 0);
-        self.shows(*next) && shows_row_above
+        let Some(next) = self.first_unread(key) else { return false };
+        let shows_row_above = self.visible.is_some_and(|visible| visible.first < next || visible.row_offset < 0);
+        self.shows(next) && shows_row_above
     }
 
     /// Returns the message beside `of`. If `of` is not on the screen, returns the last message on the screen for a step up,
@@ -325,13 +360,13 @@ impl Transcript {
         let from = if from_start { Key::MIN } else { from };
         let to = if to_end { END } else { to };
         self.covered = if from <= to { Some((from, to)) } else { None };
-        for mut line in lines {
+        for root in roots {
+            self.folds.note_root(&Arc::new(root), &self.entries);
+        }
+        for mut line in self.folds.fold(lines, &self.entries) {
             // Loaded lines come without their delivery, so the one from before the reload is kept.
             line.delivery = known.get(&line.key).and_then(|known| known.delivery);
             self.insert(Arc::new(line));
-        }
-        for root in roots {
-            self.folds.note_root(&Arc::new(root), &self.entries);
         }
     }
 
@@ -353,14 +388,15 @@ impl Transcript {
     pub(super) fn arrived(&mut self, line: &Arc<Line>) {
         self.keep_meanwhile(line);
         let key = line.key;
-        if lateness(line).is_some() && !line.is_by_user() && !line.muted && !line.folded {
+        let is_shown = !line.muted && line.attached_to.is_none();
+        if is_shown && lateness(line).is_some() && !line.is_by_user() {
             // The reader will come to a line below the screen anyway.
             let is_below_screen = self.visible.is_some_and(|visible| key > visible.last);
             if !is_below_screen && self.unseen_late.len() < MAX_LATE {
                 self.unseen_late.insert(key);
             }
         }
-        if !line.folded && !self.is_following() && self.visible.is_some_and(|visible| key > visible.last) {
+        if is_shown && !self.is_following() && self.visible.is_some_and(|visible| key > visible.last) {
             self.new_below += 1;
         }
         self.insert_or_hold(Arc::clone(line));
@@ -380,8 +416,7 @@ impl Transcript {
             let takes_divider = visible.row_offset < 0
                 && key < visible.first
                 && self.entries.range(key..visible.first).next().is_none();
-            let takes_row = line.folded && self.on_screen().any(|shown| shown.thread == line.thread);
-            takes_divider || takes_row || (visible.first < key && key < visible.last)
+            takes_divider || (visible.first < key && key < visible.last)
         });
         if would_shift_screen && !self.is_following() && !self.entries.contains_key(&key) {
             if self.held.len() < MAX_PENDING {
@@ -394,34 +429,34 @@ impl Transcript {
         }
     }
 
-    /// Adds or replaces a line, unless it is muted and no thread's row. A known delivery stays: only [`Self::settle`] changes it.
+    /// Adds or replaces a line, unless it is not to be shown. A known delivery stays: only [`Self::settle`] changes it.
     fn insert(&mut self, mut line: Arc<Line>) {
         if let Some(known) = self.entries.get(&line.key).and_then(|known| known.delivery) {
             Arc::make_mut(&mut line).delivery = Some(known);
         }
         self.held.remove(&line.key);
-        if line.muted {
-            if !line.folded {
-                return;
-            }
-            // It still stands for the replies of others. Without its text, it has no link to open.
-            Arc::make_mut(&mut line).body = Body::Text(String::new());
+        if line.muted || line.attached_to.is_some() {
+            self.entries.remove(&line.key);
+            return;
         }
-        let thread = line.thread;
+        if let Some(file) = &line.attachment {
+            // It may have come before its reply.
+            self.entries.remove(&file.key);
+        }
+        if let Some(with_file) = line.with_attachment() {
+            line = Arc::new(with_file);
+        }
+        self.folds.note_in_window(&line);
         self.entries.insert(line.key, line);
-        if let Some(root) = thread {
-            self.folds.fold(root, &mut self.entries);
-        }
     }
 
     /// Takes a line that has changed. `user` is the author who reads.
     pub(super) fn changed(&mut self, line: Arc<Line>, user: AuthorId) {
         self.keep_meanwhile(&line);
-        match self.entries.get(&line.key).or(self.held.get(&line.key)) {
-            // The first line of its thread has come late, so other replies fold, too.
-            Some(known) if known.thread != line.thread || known.folded != line.folded => self.stale = true,
-            None if line.folded => return,
-            _ => {}
+        let is_known = self.entries.contains_key(&line.key) || self.held.contains_key(&line.key);
+        let is_folded_away = !is_known && may_fold(&line);
+        if is_folded_away {
+            return;
         }
         let own_reaction = |line: &Line| {
             let reaction = line.reactions.iter().find(|reaction| reaction.authors.contains(&user));
@@ -441,7 +476,7 @@ impl Transcript {
 
     /// Has the window loaded again if it holds this line, which can no longer be read.
     pub(super) fn removed(&mut self, key: Key) {
-        self.stale |= self.entries.contains_key(&key) || self.held.contains_key(&key) || self.folds.root(key).is_some();
+        self.stale |= self.entries.contains_key(&key) || self.held.contains_key(&key) || self.folds.has_root(key);
     }
 
     /// Returns the lines on the screen whose delivery or file may change without an update, up to a limit.
@@ -452,6 +487,7 @@ impl Transcript {
 
     /// Takes the delivery of a line that was read again, and the state of its file. The rest may be out of date already.
     pub(super) fn settle(&mut self, reloaded: Line) {
+        let reloaded = reloaded.with_attachment().unwrap_or(reloaded);
         let Some(line) = self.entries.get_mut(&reloaded.key).map(Arc::make_mut) else { return };
         line.delivery = reloaded.delivery;
         if let (Body::File(shown), Body::File(reloaded)) = (&mut line.body, reloaded.body) {
@@ -463,6 +499,7 @@ impl Transcript {
 
     /// Drops messages that are far from the reader.
     fn drop_far(&mut self) {
+        self.folds.trim(&self.entries);
         let Some((from, to)) = self.covered else { return };
         // Do this only now and then, since it walks through the whole window.
         if self.entries.len() <= WINDOW_SIZE + LOAD_SIZE {

@@ -1,5 +1,5 @@
 //! Tells authors apart whose names are the same or look alike, by their *digits*: the start of their key in hex.
-//! An author without a name has these digits as their nick.
+//! An author without a name has these digits as their nick. A name with digits, such as `ana#7f3a`, can be typed as it is shown.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,8 +8,34 @@ use distchat_client::profile::is_unknown;
 use distchat_client::text::with_bot;
 use distchat_node::{AuthorId, Line, Member, look};
 
+use crate::wrap::{columns, fit};
+
 /// How many characters of a name are shown.
 pub(crate) const NICK_CHARS: usize = 32;
+/// How many digits are shown if that tells a room's namesakes apart.
+const FEW_DIGITS: usize = 4;
+
+/// A name in the parts in which it is shown.
+pub(crate) struct ShownName {
+    /// `≈` if another name differs, but looks the same.
+    pub(crate) mark: &'static str,
+    /// Escaped.
+    pub(crate) nick: String,
+    /// `#` and the digits, if they are needed.
+    pub(crate) tag: String,
+}
+
+impl ShownName {
+    /// Shortens the nick, so that the whole takes at most `width` columns.
+    pub(crate) fn fitted(self, width: usize) -> Self {
+        let nick = fit(&self.nick, width.saturating_sub(columns(self.mark) + columns(&self.tag)));
+        Self { nick, ..self }
+    }
+
+    pub(crate) fn text(&self) -> String {
+        format!("{}{}{}", self.mark, self.nick, self.tag)
+    }
+}
 
 /// The names of a room's members.
 #[derive(Debug, Default)]
@@ -26,7 +52,7 @@ impl MemberNames {
         members.sort_by_cached_key(|member| (!member.online, !member.own, member.nick.to_lowercase(), member.author));
         let mut by_look: BTreeMap<String, BTreeSet<AuthorId>> = BTreeMap::new();
         for member in &members {
-            by_look.entry(look(&member.nick)).or_default().insert(member.author);
+            by_look.entry(look_of(&member.nick)).or_default().insert(member.author);
         }
         let by_author = members.iter().enumerate().map(|(at, member)| (member.author, at)).collect();
         Self { members, by_author, by_look }
@@ -49,41 +75,71 @@ impl MemberNames {
         }
     }
 
-    /// Whether another author has a name that looks like this one.
-    pub(crate) fn has_lookalike(&self, author: AuthorId, nick: &str) -> bool {
-        self.by_look.get(&look(nick)).is_some_and(|others| others.iter().any(|other| *other != author))
+    /// Returns the other members whose names look like this one.
+    pub(crate) fn lookalikes(&self, author: AuthorId, nick: &str) -> Vec<&Member> {
+        let authors = self.by_look.get(&look_of(nick)).into_iter().flatten();
+        authors.filter(|other| **other != author).filter_map(|other| self.get(other)).collect()
     }
 
-    /// Returns a name, with its author's digits if another looks like it.
+    /// Returns a name, with digits if it may pass for another. `is_shared` says that the node knows of a namesake, who need not be here.
+    pub(crate) fn shown(&self, author: AuthorId, nick: &str, is_shared: bool) -> ShownName {
+        let others = self.lookalikes(author, nick);
+        let is_clear = others.is_empty() && !is_shared;
+        if is_clear || nick == author.short() {
+            return ShownName { mark: "", nick: visible_start(nick, NICK_CHARS), tag: String::new() };
+        }
+        let mut digits = author.short();
+        let few_digits: String = digits.chars().take(FEW_DIGITS).collect();
+        let are_few_enough = others.iter().all(|other| !other.author.short().starts_with(&few_digits));
+        if !others.is_empty() && are_few_enough {
+            digits = few_digits;
+        }
+        let mark = if others.iter().any(|other| other.nick != nick) { "≈" } else { "" };
+        ShownName { mark, nick: as_one_word(nick), tag: format!("#{digits}") }
+    }
+
+    /// Returns a name, with its author's digits if another member's looks like it.
     pub(crate) fn display_name(&self, author: AuthorId, nick: &str) -> String {
-        let has_lookalike = self.has_lookalike(author, nick) && nick != author.short();
-        if has_lookalike { format!("≈{}", with_digits(author, nick)) } else { visible_start(nick, NICK_CHARS) }
+        let is_shared = false;
+        self.shown(author, nick, is_shared).text()
     }
 
     /// Like [`Self::display_name`], with a word in place of the digits of an [unknown](is_unknown) member.
-    pub(crate) fn listed(&self, member: &Member) -> String {
-        match (is_unknown(member), member.own) {
-            (true, true) => "you".to_owned(),
-            (true, false) => "somebody".to_owned(),
-            (false, _) => self.display_name(member.author, &member.nick),
+    pub(crate) fn listed(&self, member: &Member) -> ShownName {
+        if is_unknown(member) {
+            let word = if member.own { "you" } else { "somebody" };
+            return ShownName { mark: "", nick: word.to_owned(), tag: String::new() };
         }
+        let is_shared = false;
+        self.shown(member.author, &member.nick, is_shared)
+    }
+
+    /// Returns what to type for this author and no other member.
+    pub(crate) fn typed(&self, author: AuthorId, nick: &str) -> String {
+        let is_shared = false;
+        let ShownName { tag, .. } = self.shown(author, nick, is_shared);
+        if tag.is_empty() { nick.to_owned() } else { nick.replace(' ', "-") + &tag }
     }
 
     /// Returns a short name for a line's author, with digits only if they are needed to tell authors apart.
     pub(crate) fn called(&self, line: &Line) -> String {
-        let Line { author, nick, nick_shared, .. } = line;
-        let is_unclear = *nick_shared || self.has_lookalike(*author, nick);
-        with_bot(line, if is_unclear { with_digits(*author, nick) } else { visible_start(nick, NICK_CHARS) })
+        let name = self.shown(line.author, &line.nick, line.nick_shared);
+        with_bot(line, name.nick + &name.tag)
     }
+}
+
+/// A name with digits is shown with hyphens for spaces, so these look alike.
+fn look_of(nick: &str) -> String {
+    look(&nick.replace('-', " "))
+}
+
+fn as_one_word(nick: &str) -> String {
+    visible_start(nick, NICK_CHARS).replace(' ', "-")
 }
 
 /// Returns a name with its author's digits. For places where it is unknown who else has that name.
 pub(crate) fn with_digits(author: AuthorId, nick: &str) -> String {
-    if nick == author.short() {
-        author.short()
-    } else {
-        format!("{}·{}", visible_start(nick, NICK_CHARS), author.short())
-    }
+    if nick == author.short() { author.short() } else { format!("{}#{}", as_one_word(nick), author.short()) }
 }
 
 #[cfg(test)]
@@ -120,12 +176,23 @@ mod tests {
             (5, "eve", false),
             (6, "ANA", true),
             (6, "e\u{200f}v\u{ad}e", true),
-            (6, "eve·0505", true),
-            (5, "eve·0505", false),
+            (6, "eve#0505", true),
+            (5, "eve#0505", false),
         ] {
-            assert_eq!(names.has_lookalike(author(n), nick), doubtful, "{nick}");
+            assert_eq!(!names.lookalikes(author(n), nick).is_empty(), doubtful, "{nick}");
         }
-        assert!(!MemberNames::new(vec![member(1, "ana")]).has_lookalike(author(1), "ana"));
+        assert!(MemberNames::new(vec![member(1, "ana")]).lookalikes(author(1), "ana").is_empty());
+    }
+
+    #[test]
+    fn tag_is_as_long_as_it_takes_to_tell_namesakes_apart() {
+        let shown = |others: Vec<Member>| MemberNames::new(others).display_name(author(1), "Ana Lee");
+        assert_eq!(shown(vec![member(2, "bob")]), "Ana Lee");
+        assert_eq!(shown(vec![member(2, "Ana Lee")]), "Ana-Lee#0101");
+        assert_eq!(shown(vec![member(2, "Ana-Lee#0101")]), "≈Ana-Lee#0101");
+        let mut same_start = member(1, "Ana Lee");
+        same_start.author.0[2] = 2;
+        assert_eq!(shown(vec![same_start]), "Ana-Lee#01010101");
     }
 
     #[test]

@@ -11,11 +11,12 @@ use distchat_node::{AuthorId, Body, Concern, Delivery, Key, Line, Reactions};
 use ratatui::style::{Modifier, Style};
 use ratatui::text::Span;
 
-use super::names::{MemberNames, NICK_CHARS};
+use super::names::{MemberNames, NICK_CHARS, ShownName};
 use super::notes::Notes;
 use super::page::Block;
 use super::styled::{Paragraph, paragraphs};
-use super::{Transcript, files, lateness};
+use super::traces::Routes;
+use super::{Transcript, files, is_in_thread, lateness};
 use crate::theme::Theme;
 use crate::wrap::{Piece, cells, columns, fit, span_columns, wrap};
 
@@ -52,6 +53,7 @@ pub(crate) struct Look<'a> {
     pub theme: &'a Theme,
     pub(crate) names: &'a MemberNames,
     pub(crate) notes: &'a Notes,
+    pub(crate) routes: &'a Routes,
     pub(crate) own: AuthorId,
     pub(crate) own_nick: &'a str,
     /// The place after which the unread divider stands.
@@ -73,31 +75,26 @@ impl Look<'_> {
         let concerns_reader =
             line.concern.is_some_and(|concern| concern != Concern::Direct) || line.concerns(self.own_nick);
         let (mut head, indent) = self.head(line, concerns_reader);
-        // A muted line is here only as the row of its thread, without its author and content.
-        if line.muted {
-            head.clone_from(&indent);
-        }
         if let Some(context) = self.context(&head, transcript, line) {
             rows.push(context);
             // The time and the name stand beside the quote, and are not repeated.
             head.clone_from(&indent);
         }
-        let max_rows = if line.folded {
+        let max_rows = if transcript.root_of_row(line).is_some() {
             PREVIEW_ROWS
         } else if transcript.expanded.contains(&line.key) {
             UNFOLDED_ROWS
         } else {
             FOLDED_ROWS
         };
-        if !line.muted {
-            rows.extend(self.text_rows(line, head, &indent, max_rows));
-            rows.extend(files::row(line).map(|state| self.aside(&indent, &state)));
-            rows.extend(self.file_advice(&indent, line));
-            rows.extend(self.reactions(&indent, line));
-        }
+        rows.extend(self.text_rows(line, head, &indent, max_rows));
+        rows.extend(files::row(line).map(|state| self.aside(&indent, &state)));
+        rows.extend(self.file_advice(&indent, line));
+        rows.extend(self.reactions(&indent, line));
 
         let next = transcript.entries().range(line.key.next()..).next();
-        let is_above_its_row = next.is_some_and(|(_, next)| next.folded && next.thread == Some(line.key));
+        let root_of_next = next.and_then(|(_, next)| transcript.root_of_row(next));
+        let is_above_its_row = root_of_next.is_some_and(|root| root.key == line.key);
         if line.replies > 0 && self.thread.is_none() && !is_above_its_row {
             let word = if line.replies == 1 { "reply" } else { "replies" };
             let replies = Span::styled(format!("↳ {} {word}", line.replies), self.theme.thread);
@@ -151,8 +148,8 @@ impl Look<'_> {
             rows.push(self.rule(&clock::day(day), self.theme.day));
         }
         if let Some(read) = self.unread_divider
-            && before.is_some_and(|before| before.key <= read)
-            && line.key > read
+            && transcript.covers(read)
+            && transcript.first_unread(read) == Some(line.key)
         {
             rows.push(self.rule("new", self.theme.unread));
         }
@@ -221,25 +218,13 @@ impl Look<'_> {
 
     /// Returns the author's name, in at most `width` columns. It has the digits of their key if it may pass for another.
     fn name(&self, line: &Line, width: usize) -> Vec<Span<'static>> {
-        let Line { author, nick, nick_shared, own, .. } = line;
-        let has_lookalike = self.names.has_lookalike(*author, nick);
-        let is_unclear = has_lookalike || *nick_shared;
-        let tag = if is_unclear { format!("·{}", author.short()) } else { String::new() };
-        let mut style = self.theme.nick(*author);
-        if *own {
+        let ShownName { mark, nick, tag } = self.names.shown(line.author, &line.nick, line.nick_shared).fitted(width);
+        let mut style = self.theme.nick(line.author);
+        if line.own {
             style = style.add_modifier(Modifier::BOLD);
         }
-        let mark = if has_lookalike { "≈" } else { "" };
-        // Authors without a name go by these digits.
-        if *nick == author.short() {
-            return vec![Span::styled(nick.clone(), style)];
-        }
-        let nick = fit(&visible_start(nick, NICK_CHARS), width.saturating_sub(columns(&tag) + columns(mark)));
-        vec![
-            Span::styled(mark, self.theme.warning),
-            Span::styled(nick, style),
-            Span::styled(tag, if has_lookalike { self.theme.warning } else { self.theme.dim }),
-        ]
+        let tag_style = if mark.is_empty() { style } else { self.theme.warning };
+        vec![Span::styled(mark, self.theme.warning), Span::styled(nick, style), Span::styled(tag, tag_style)]
     }
 
     fn text(&self, line: &Line, max_rows: usize) -> Vec<Paragraph> {
@@ -266,6 +251,7 @@ impl Look<'_> {
                 let about = clock::about(u64::try_from(delay.as_millis()).unwrap_or(u64::MAX));
                 pieces.push((format!(" ({about} late)"), self.theme.warning));
             }
+            pieces.extend(self.routes.mark(line.key, self.names).map(|route| (route, self.theme.dim)));
         }
         paragraphs
     }
@@ -310,19 +296,31 @@ impl Look<'_> {
     /// Returns the row above a reply's text: its folded thread, or the message that it answers.
     fn context(&self, head: &[Span<'static>], transcript: &Transcript, line: &Line) -> Option<Row> {
         if let Some(root) = transcript.root_of_row(line) {
-            return Some(self.folded_thread(head, root));
+            return Some(self.folded_thread(head, root, self.how_to_open(transcript, line)));
         }
         let quote = line.quote.as_ref().filter(|quote| Some(quote.key) != self.thread)?;
         Some(self.aside(head, &format!("↪ {}", self.quoted(quote.line.as_deref()))))
     }
 
-    fn folded_thread(&self, head: &[Span<'static>], root: &Line) -> Row {
+    /// Alt-T opens the thread of the selected line, or else the last one on the screen.
+    fn how_to_open(&self, transcript: &Transcript, row: &Line) -> &'static str {
+        let mut later = transcript.entries().range(row.key.next()..);
+        let is_meant = match self.selected {
+            Some(selected) => selected == row.key,
+            None => later.all(|(_, line)| !is_in_thread(line) || line.thread == row.thread),
+        };
+        if is_meant { " · Alt-T opens" } else { " · select, then Alt-T" }
+    }
+
+    fn folded_thread(&self, head: &[Span<'static>], root: &Line, how_to_open: &str) -> Row {
         let mut start = head.to_vec();
         start.push(Span::styled(format!("↳ {} replies", root.replies), self.theme.thread));
         if let Some(unread) = self.unread_replies.get(&root.key) {
             start.push(Span::styled(format!(" ({unread} new)"), self.theme.unread));
         }
-        self.aside(&start, &format!(" to {}", self.quoted(Some(root))))
+        let quote_width = self.width.saturating_sub(span_columns(&start) + columns(how_to_open));
+        let quote = fit(&format!(" to {}", self.quoted(Some(root))), quote_width);
+        self.aside(&start, &(quote + how_to_open))
     }
 
     /// Returns the author and the start of a message that is answered.

@@ -1,6 +1,6 @@
 //! What a running node can do, which may be of an older release than its client.
 
-use crate::rpc::wire::{LEVEL_0_5, LEVEL_0_6, LEVEL_0_7};
+use crate::rpc::wire::{LEVEL_0_5, LEVEL_0_6, LEVEL_0_7, LEVEL_0_8};
 
 /// The abilities that an earlier release lacks, and that a front end must know of beforehand.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,6 +26,8 @@ pub struct Capabilities {
     pub thread_marks: bool,
     /// The node adds an emoji to a person's other reactions.
     pub several_reactions: bool,
+    /// The node shares a file in a thread.
+    pub files_in_threads: bool,
 }
 
 impl Capabilities {
@@ -49,6 +51,7 @@ impl Capabilities {
             joining_by_mail: since_0_7,
             thread_marks: since_0_7,
             several_reactions: since_0_7,
+            files_in_threads: level >= LEVEL_0_8,
         }
     }
 }

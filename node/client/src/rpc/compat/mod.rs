@@ -32,6 +32,8 @@ pub(super) struct EncodedState {
     rooms: Vec<RoomInfo>,
     peers: Vec<PeerInfo>,
     listen: Vec<Multiaddr>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    offline: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     private: Option<Lists>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -62,15 +64,15 @@ impl From<NodeSummary> for EncodedState {
     fn from(mut state: NodeSummary) -> Self {
         let teams = state.hide(|room| room.team().is_some());
         let private = state.hide(RoomName::is_alias);
-        let NodeSummary { peer_id, rooms, peers, listen } = state;
-        Self { peer_id, rooms, peers, listen, private, teams }
+        let NodeSummary { peer_id, rooms, peers, listen, is_offline } = state;
+        Self { peer_id, rooms, peers, listen, offline: is_offline, private, teams }
     }
 }
 
 impl From<EncodedState> for NodeSummary {
-    fn from(EncodedState { peer_id, rooms, peers, listen, private, teams }: EncodedState) -> Self {
+    fn from(EncodedState { peer_id, rooms, peers, listen, offline, private, teams }: EncodedState) -> Self {
         let Lists { rooms, peers } = teams.or(private).unwrap_or(Lists { rooms, peers });
-        Self { peer_id, rooms, peers, listen }
+        Self { peer_id, rooms, peers, listen, is_offline: offline }
     }
 }
 
@@ -92,6 +94,8 @@ pub(super) struct Watcher {
     inbox: bool,
     /// Without this, the client is of release 0.6 at most, and learns only that a closed room is no longer joined.
     closed: bool,
+    /// With this, the client is told when an address that somebody has given works.
+    reached: bool,
     /// With this and `lines`, the client first gets what was written since the node's start.
     from_start: bool,
     /// With this, the client gets what is written while the node stops.
@@ -120,6 +124,9 @@ impl Watcher {
             return Some(FromNode::Event { event });
         }
         if matches!(update, Update::Presence { .. }) && !self.presence {
+            return None;
+        }
+        if matches!(update, Update::Reached { .. }) && !self.reached {
             return None;
         }
         if matches!(update, Update::RelayProposed(_)) && !self.relays {
@@ -165,7 +172,7 @@ pub(super) fn request_for(level: u32, request: &RpcRequest) -> Option<Value> {
         ("watch", _) => {
             json!({
                 "updates": true, "alerts": true, "lines": true, "presence": true, "relays": true, "inbox": true,
-                "to_end": true, "closed": true,
+                "to_end": true, "closed": true, "reached": true,
             })
         }
         ("stored-rooms" | "seen-rooms" | "verify-step", _) => json!({"private": true}),

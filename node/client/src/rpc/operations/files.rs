@@ -80,6 +80,12 @@ operations! {
         })
     }
 
+    /// Shares the file as a reply to the line `to`.
+    #[operation("share-upload-in-thread", Once, answer = "file")]
+    fn share_upload_in_thread(&self, upload: u32, to: Key) -> SharedFile {
+        Ok(self.uploads.take(upload)?.share_in_thread(to).await?)
+    }
+
     #[operation("drop-upload", Idempotent)]
     fn drop_upload(&self, upload: u32) {
         self.uploads.all().remove(&upload);

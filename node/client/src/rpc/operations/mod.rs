@@ -6,6 +6,7 @@
 
 mod arrivals;
 mod devices;
+mod experiments;
 mod files;
 mod homes;
 mod hooks;
@@ -20,9 +21,10 @@ mod teams;
 
 use std::sync::Arc;
 
-use distchat_node::{LinkOffer, Node, Room, RoomError, RoomName, Verification};
+use distchat_node::{LinkOffer, Node, Room, RoomError, RoomName, Tracing, Verification};
 use tokio::sync::Mutex;
 
+use self::experiments::OfflineClients;
 pub use self::files::UPLOAD_PART;
 use self::files::Uploads;
 #[cfg(all(test, unix))]
@@ -47,6 +49,7 @@ pub const TABLES: &[&[Operation<ClientSession>]] = &[
     inbox::OPERATIONS,
     arrivals::OPERATIONS,
     hooks::OPERATIONS,
+    experiments::OPERATIONS,
 ];
 
 /// What all clients of a node share.
@@ -54,12 +57,13 @@ pub const TABLES: &[&[Operation<ClientSession>]] = &[
 pub(super) struct Shared {
     visits: Arc<Visits>,
     pub(super) hooks: Arc<Hooks>,
+    offline_clients: Arc<OfflineClients>,
 }
 
 impl Default for Shared {
     fn default() -> Self {
         let visits = Arc::<Visits>::default();
-        Self { hooks: Arc::new(Hooks::new(visits.clone())), visits }
+        Self { hooks: Arc::new(Hooks::new(visits.clone())), visits, offline_clients: Arc::default() }
     }
 }
 
@@ -73,6 +77,8 @@ pub struct ClientSession {
     verification: Mutex<Option<Verification>>,
     uploads: Uploads,
     offer: std::sync::Mutex<Option<LinkOffer>>,
+    offline_clients: Arc<OfflineClients>,
+    tracing: std::sync::Mutex<Option<Tracing>>,
 }
 
 impl ClientSession {
@@ -87,11 +93,14 @@ impl ClientSession {
             verification: Mutex::default(),
             uploads: Uploads::default(),
             offer: std::sync::Mutex::default(),
+            offline_clients: Arc::clone(&shared.offline_clients),
+            tracing: std::sync::Mutex::default(),
         }
     }
 
-    /// Ends the client's visits, because it has gone.
+    /// Ends the client's visits and its time offline, because it has gone.
     pub(super) async fn close(&self) {
+        self.offline_clients.release(&self.node, self.visitor).await;
         self.visits.end(self.visitor, None, &self.node).await;
     }
 

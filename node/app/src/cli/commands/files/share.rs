@@ -179,7 +179,8 @@ impl Share {
 
         let mut bars = Bars::new(&name, None);
         bars.show("hashing", None);
-        let file = share::publish(room, upload, &stop).await?;
+        let thread = None;
+        let file = share::publish(room, upload, thread, &stop).await?;
         Ok(file)
     }
 

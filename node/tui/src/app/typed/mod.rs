@@ -1,35 +1,41 @@
-//! Handles what the user enters: a text to post, or a command. A post's *target* is the message that it refers to.
+//! Handles what the user enters: a text to post, or a command.
+
+mod target;
 
 use distchat_client::command::Command;
 use distchat_client::emoji;
-use distchat_client::execute::target;
-use distchat_client::execute::target::DefaultTarget;
 use distchat_client::private::{PrivateAction, secret};
 use distchat_client::question::readers::PublicJoin;
 use distchat_client::question::{self, Question, switch, typed};
 use distchat_client::report::COPIES_STAY;
 use distchat_client::slash;
 use distchat_client::team::TeamAction;
-use distchat_node::{Key, Page, Post, RoomName};
+use distchat_node::{Body, Delivery, Key, Page, Post, RoomName};
 
 use super::{App, Effect, IoRequest};
 use crate::lists::{ListContent, ListSource};
 use crate::room::RoomView;
-use crate::transcript::Transcript;
 
+pub(super) const NOTHING_SELECTED: &str = "no message is selected: select one with Ctrl-Up";
 const NO_ROOM: &str = "no room is open; /join ROOM opens one";
 /// How many messages `/history` shows at most. The transcript has all.
 const MAX_HISTORY: usize = 1_000;
 
-/// Whether a post changes the user's latest message, and a folded thread may hide that. An older one must not be hit instead.
-fn may_revise_folded_reply(post: &Post, transcript: &Transcript) -> bool {
-    let only_fills_input = matches!(post, Post::Edit { text, .. } if text.is_empty());
-    if !post.is_revision() || only_fills_input {
-        return false;
+/// Returns what a post becomes in the thread that begins at `root`.
+fn as_reply(post: Post, root: Key) -> Post {
+    match post {
+        Post::Text { text } => Post::Reply { to: root, text },
+        Post::Action { text } => Post::Reply { to: root, text: slash::action_as_text(&text) },
+        other => other,
     }
-    let fits = DefaultTarget::of(post).fits;
-    let mut after_latest = transcript.entries().values().rev().take_while(|line| !fits(line));
-    after_latest.any(|line| line.folded)
+}
+
+/// Returns the user's text if it is the room's newest, and nobody has received it.
+fn unheard_text(room: &RoomView) -> Option<String> {
+    let (_, newest) = room.transcript.entries().last_key_value()?;
+    let is_unheard = newest.is_by_user() && matches!(newest.delivery, Some(Delivery::Stored { on: 0, .. }));
+    let Body::Text(text) = &newest.body else { return None };
+    is_unheard.then(|| slash::line(&Post::Text { text: text.clone() }))
 }
 
 impl App {
@@ -116,7 +122,7 @@ impl App {
     pub(super) fn fold_or_unfold_selected(&mut self) {
         let Some(room) = self.room_mut() else { return };
         let Some(selected) = room.selected else { return };
-        if room.selected_line().is_some_and(|line| line.folded) {
+        if room.selected_line().is_some_and(|line| room.active_transcript().root_of_row(line).is_some()) {
             return self.open_selected_thread();
         }
         let expanded = &mut room.active_transcript_mut().expanded;
@@ -167,8 +173,11 @@ impl App {
             self.effects.push(Effect::Command(Command::Post(post)));
             return;
         }
-        if let (Some(thread), Post::Text { text }) = (&room.thread, &mut post) {
-            post = Post::Reply { to: thread.key, text: std::mem::take(text) };
+        if let Some(thread) = &room.thread {
+            post = as_reply(post, thread.key);
+        }
+        if post.is_line() {
+            room.targets.line_sent();
         }
         if let Some(thread) = &mut room.thread
             && matches!(post, Post::Reply { .. })
@@ -186,7 +195,7 @@ impl App {
 
     /// Returns the post that adds a reaction to the user's others, or takes it back if they have given it.
     fn toggled_reaction(&self, to: Key, emoji: &str) -> Post {
-        match self.room().and_then(|room| room.active_transcript().entries().get(&to)) {
+        match self.room().and_then(|room| room.line(to)) {
             Some(line) => line.toggle_reaction(self.own, emoji),
             None => Post::Emoji { to, emoji: emoji.to_owned(), given: true },
         }
@@ -205,9 +214,23 @@ impl App {
     fn begin_edit(&mut self, to: Key) {
         let Some(room) = self.room_mut() else { return };
         room.selected = Some(to);
-        let text =
-            room.active_transcript().entries().get(&to).map(|entry| entry.body.text().to_owned()).unwrap_or_default();
-        self.input.editor.insert(&slash::line(&Post::Edit { to, text }));
+        let text = self.text_to_edit().unwrap_or_default();
+        self.input.editor.insert(&text);
+    }
+
+    /// Returns the command that would give the selected message the text that it has.
+    pub(super) fn text_to_edit(&self) -> Option<String> {
+        let room = self.room()?;
+        let to = room.selected?;
+        let text = room.line(to).map(|line| line.body.text().to_owned()).unwrap_or_default();
+        Some(slash::line(&Post::Edit { to, text }))
+    }
+
+    /// Keeps what the user was about to say, or has said to nobody, for the new room.
+    fn take_greeting_along(&mut self) {
+        let typed = self.input.editor.take();
+        let greeting = if typed.is_empty() { self.room().and_then(unheard_text) } else { Some(typed) };
+        self.room_switch.greeting = greeting;
     }
 
     /// Joins the first of the rooms that are suggested to a user who is alone.
@@ -227,11 +250,16 @@ impl App {
         if matches!(command, Command::Post(_) | Command::Nick(_)) {
             self.hints.dismiss();
         }
+        if command == Command::NewRoomHere {
+            self.take_greeting_along();
+        }
 
         // An arm that does not return leaves the command to the outbox.
         match command {
-            Command::Post(ref post) if self.leaves_target_to_outbox(post) => {}
-            Command::Post(post) => return self.post(post),
+            Command::Post(post) => match self.as_command(&post) {
+                Some(for_outbox) => command = for_outbox,
+                None => return self.post(post),
+            },
             Command::File(action) => return self.file_command(action),
             Command::Inbox => return self.open_inbox(),
             Command::Thread(None) => return self.open_selected_thread(),
@@ -285,49 +313,6 @@ impl App {
                 | PrivateAction::Rebind { .. },
             ) => true,
             _ => command.makes_successor(),
-        }
-    }
-
-    /// Whether the outbox chooses a post's target, in place of [`Self::choose_target`].
-    fn leaves_target_to_outbox(&self, post: &Post) -> bool {
-        let Some(room) = self.room() else { return false };
-        if room.selected.is_some() {
-            return false;
-        }
-        // `/delete` may mean a file that is still being shared, which only the outbox can cancel.
-        if matches!(post, Post::Retraction { .. }) && self.may_be_sharing {
-            return true;
-        }
-        // `/pin` and `/unpin` may mean a message that is not loaded, which only the outbox can find. The user need not see it
-        // first: the result names it, and a pin can be undone.
-        let is_pin = matches!(post, Post::Pin { .. });
-        let is_at_newest = room.thread.is_none() && room.transcript.is_up_to_date();
-        is_at_newest && (is_pin || may_revise_folded_reply(post, &room.transcript))
-    }
-
-    /// Returns the selected message, or else the post's [`DefaultTarget`]. The user must see what they answer, so if the selected
-    /// message is off the screen, this scrolls there and fails. Only their own message may be revised unseen.
-    fn choose_target(&mut self, post: &Post) -> Result<Key, String> {
-        let room = self.room_mut().ok_or(NO_ROOM)?;
-        let DefaultTarget { fits, wanted, .. } = DefaultTarget::of(post);
-        // An admin must point at the message to hide.
-        let has_default = !matches!(post, Post::Hide { .. });
-        let entries = room.active_transcript().entries();
-        match room.selected {
-            Some(selected) if post.is_revision() => {
-                let line = entries.get(&selected).filter(|line| target::is_revisable(line));
-                Ok(line.ok_or("you can change only your own messages, unless they are deleted")?.key)
-            }
-            Some(selected) if room.active_transcript().shows(selected) => Ok(selected),
-            Some(selected) => {
-                room.active_transcript_mut().jump(selected);
-                Err("this is the selected message: Enter goes ahead, Esc deselects it".into())
-            }
-            None if has_default && room.active_transcript().is_up_to_date() => {
-                let newest = entries.values().rfind(|line| !line.muted && fits(line));
-                newest.map(|line| line.key).ok_or_else(|| format!("the newest messages have no {wanted}"))
-            }
-            None => Err("no message is selected: select one with Ctrl-Up".into()),
         }
     }
 }
