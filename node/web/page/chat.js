@@ -8,6 +8,7 @@ import { press } from "./buttons.js";
 import { Composer } from "./composer/composer.js";
 import { Drafts } from "./composer/drafts.js";
 import { Outbox, Partners } from "./composer/outbox.js";
+import { Target } from "./composer/target.js";
 import { call, isConnected, tryLater } from "./connection.js";
 import { viewFor } from "./controls.js";
 import { beforeCover, endGlimpse, isGlimpse } from "./cover.js";
@@ -19,7 +20,7 @@ import { showAlerts } from "./panels/alerts.js";
 import { showHint } from "./panels/hint.js";
 import { showHeader, showOnline, showTopic } from "./panels/header.js";
 import { hideNoRoom, showNoRoom } from "./panels/no-room.js";
-import { showOwnName } from "./panels/own-name.js";
+import { showOwnName, showTakenName } from "./panels/own-name.js";
 import { showRooms } from "./panels/sidebar.js";
 import { showMembers } from "./people/members.js";
 import { renderWaiting } from "./people/waiting.js";
@@ -62,6 +63,8 @@ export class Chat {
   #transcript = null;
   /** @type {Member[] | null} Those of the current room, once they are known. */
   #members = null;
+  /** @type {string | null} The key of the last line that was sent to the current room. */
+  #lastPosted = null;
 
   /** @param {State} state */
   constructor(state) {
@@ -74,7 +77,8 @@ export class Chat {
     this.#guestReplies = state.guest ? new GuestReplies(this.#remembered) : null;
     this.drafts = new Drafts(this.#remembered, (room) => this.#mayForget(room));
     this.#composer = new Composer(byId("composer"), this.drafts, {
-      send: (input) => this.send(input),
+      send: (input, target) => this.send(input, { target: target ?? null }),
+      target: new Target(state.me, () => this.#candidates()),
       lastOwn: () =>
         this.#transcript?.visible.findLast((line) => isBy(line, state.me) && !line.deleted && !line.earlier),
     });
@@ -90,6 +94,7 @@ export class Chat {
         else this.#composer.giveBack(room, text);
       },
       done: ({ room, input, thread }, output) => {
+        if (output.posted && room === this.room && !thread) this.#lastPosted = output.posted;
         if (output.entered && !thread) this.#composer.carryOver(room ?? "", output.entered);
         const [typedCommand = ""] = "line" in input ? input.line.split(" ") : [];
         // Whoever types a command is told the names and commands to type next.
@@ -155,15 +160,23 @@ export class Chat {
 
   /**
    * Takes what was typed in the room's input, or in a thread's.
-   * @type {(input: Input, thread?: string) => void}
+   * @type {(input: Input, typedAt: {thread?: string, target?: string | null}) => void}
    */
-  send(input, thread) {
+  send(input, typedAt) {
     const view = "line" in input && viewFor(this, input.line);
     if (view) return void attempt(view);
     // The room is read now, and not when the post is confirmed: after a reconnection, that would skip the missed lines.
     const isNewLine = "line" in input ? !OTHER_COMMAND.test(input.line) : input.post.do === "reply";
-    if (isNewLine && !thread && isConnected()) this.#readToEnd();
-    this.#outbox.add(this.room, input, thread);
+    if (isNewLine && !typedAt.thread && isConnected()) this.#readToEnd();
+    this.#outbox.add(this.room, input, typedAt);
+  }
+
+  /** Returns the lines that a typed command may be about. */
+  #candidates() {
+    const lines = this.#transcript?.newest;
+    if (!lines) return null;
+    const isPostedShown = !this.#lastPosted || lines.some(({ key }) => key === this.#lastPosted);
+    return { lines, lacksOwn: !this.#outbox.isEmpty || !isPostedShown };
   }
 
   #readToEnd() {
@@ -197,6 +210,7 @@ export class Chat {
     if (room !== this.room) {
       void position?.then(() => this.positions.marked.delete(room));
       this.#clearMembers();
+      this.#lastPosted = null;
     }
     const previous = this.room;
     this.room = room;
@@ -240,6 +254,7 @@ export class Chat {
     const output = await press(button, room || null, (question) => choose(question, exactWords));
     const title = button.do === "show_invitation" ? "Invitation" : "Result";
     if (!output) return;
+    if (button.do === "new_room_here" && output.entered) this.#composer.carryOver(room, output.entered);
     const notices = await this.plainNotices(output);
     this.#showOutput(room, title, { ...output, notices });
   };
@@ -305,6 +320,9 @@ export class Chat {
         break;
       case "notice":
         errorToast(plainWords(push.text));
+        break;
+      case "news":
+        toast(plainWords(push.text));
         break;
       case "inbox":
         void this.#showWaiting().catch(tryLater);
@@ -484,6 +502,7 @@ export class Chat {
     const info = this.#info(this.room);
     showHeader(this.room, info);
     showOwnName(this.state, info);
+    showTakenName(this.state, info, this.#members ?? []);
     showRooms(this, this.#partners);
     const unread = this.positions.known.get(this.room)?.unread ?? 0;
     const staysUnread = unread > 0 && (this.positions.marked.has(this.room) || this.#transcript?.hasSkipped);
@@ -526,6 +545,7 @@ export class Chat {
     this.#members = members;
     if (this.#firstName() !== firstNameBefore) this.#transcript?.reload();
     showMembers(this, members);
+    showTakenName(this.state, this.#info(this.room), members);
     showOnline(members.filter(({ author, online }) => online && author !== this.me).length);
   }
 
@@ -551,17 +571,17 @@ export class Chat {
   }
 
   async #noteSeen() {
-    const { read, unread } = this.positions.known.get(this.room) ?? {};
+    const { read, unread, marked } = this.positions.known.get(this.room) ?? {};
     if (this.positions.marked.has(this.room)) return this.#transcript?.rewind(read ?? "");
     if (isGlimpse()) return;
     this.#guestReplies?.noteSeen(this.seen);
     void this.inbox.noteSeen(this.room, this.seen).catch(tryLater);
-    const seen = this.#transcript?.readVisible(read ?? "");
+    const seen = this.#transcript?.readVisible(read ?? "", !!marked);
     if (!seen) return;
     // Lines that have arrived late are unread, though they stand before the position.
-    const hasLateLines = seen === read && unread && this.#transcript?.isAtEnd;
+    const hasLateLines = unread && this.#transcript?.isAtEnd;
     if (seen > (read ?? "")) await this.positions.update(this.room, seen);
-    else if (hasLateLines) await this.positions.clearLate(this.room, seen);
+    else if (read && hasLateLines) await this.positions.clearLate(this.room, read);
   }
 
   async #recount() {

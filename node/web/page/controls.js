@@ -53,6 +53,7 @@ export function wireControls(chat) {
     "write-to": async () => (await import("./people/write.js")).showWrite(chat),
     rename,
     "choose-name": rename,
+    "change-name": rename,
     "link-computer": async () => (await import("./panels/link.js")).showLink(chat),
     "show-settings": async () => (await import("./panels/settings.js")).showSettings(chat),
     "make-backup": async () => (await import("./panels/backup.js")).showBackup(),

@@ -56,6 +56,7 @@ pub(super) const SOURCES: Sources = sources![
     "composer/paste.js",
     "composer/picker.js",
     "composer/reply.js",
+    "composer/target.js",
     "composer/vocabulary.js",
     "connection.js",
     "controls.js",

@@ -76,6 +76,10 @@ pub(super) enum Push {
     Notice {
         text: String,
     },
+    /// Unlike a notice, this is no warning.
+    News {
+        text: String,
+    },
     /// The invitations or contact requests have changed.
     Inbox,
     /// The lines in the inbox have changed.
@@ -368,6 +372,7 @@ fn handle_for_owner(hub: &Hub, update: Update) {
             lock(&hub.synced).retain(|(peer, _), _| *peer != peer_id);
         }
         Some(Report::Event(Event::Warning { message, .. })) => hub.notice(&message),
+        Some(Report::Notice(text)) => hub.push(Audience::Owner, &Push::News { text }),
         Some(Report::Event(Event::ClockOff { offset_ms })) => hub.notice(&report::clock_off(offset_ms)),
         Some(Report::Event(Event::Forked { room, author })) => hub.notice(&report::forked(&room, &author.short())),
         _ => {}

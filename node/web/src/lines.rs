@@ -112,6 +112,9 @@ pub(super) struct Line {
     muted: bool,
     /// How many seconds late it has arrived.
     delay: Option<u64>,
+    /// Whether it has landed among the lines that were read. Only then is its delay shown.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    among_read: bool,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     mentions: Vec<Mention>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -123,6 +126,9 @@ pub(super) struct Line {
     /// Whether it is a reply that is shown only in its thread.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     folded: bool,
+    /// Whether it is a file that a reply shows in its thread, so that the room does not.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    attached: bool,
     reply: Option<Quote>,
     file: Option<File>,
     reactions: Vec<Reactions>,
@@ -144,6 +150,8 @@ struct Quote {
 
 #[derive(Serialize)]
 struct File {
+    /// That of its line, unless it was shared in a thread.
+    key: HexKey,
     name: String,
     size: u64,
     r#type: String,
@@ -202,6 +210,7 @@ impl File {
         let is_owner = audience == Audience::Owner;
         let phrase = if is_owner { words::note(status) } else { None };
         Some(Self {
+            key: HexKey(file.key),
             name: escaped(&file.name),
             size: file.size,
             r#type: file.media_type.clone(),
@@ -220,6 +229,8 @@ fn is_muted(line: &distchat_node::Line, audience: Audience) -> bool {
 impl Line {
     /// A guest is not told whom the host has muted, what concerns the host, nor who has the host's lines.
     pub(super) fn new(line: &distchat_node::Line, audience: Audience) -> Self {
+        let with_attachment = line.with_attachment();
+        let line = with_attachment.as_ref().unwrap_or(line);
         let mut reactions = line.split_reactions();
         for group in &mut reactions {
             group.emoji = visible_start(&group.emoji, REACTION_LENGTH);
@@ -246,11 +257,13 @@ impl Line {
             earlier: line.earlier.clone(),
             muted: is_muted(line, audience),
             delay: line.delay.map(|delay| delay.as_secs()),
+            among_read: line.among_read,
             mentions,
             concern: if is_owner { line.concern } else { None },
             thread: line.thread.map(HexKey),
             replies: if line.replies > 0 { Some(line.replies) } else { None },
             folded: line.folded,
+            attached: line.attached_to.is_some(),
             reply: line.quote.as_ref().map(|quote| Quote::new(quote, audience)),
             file: File::of(line, audience),
             reactions,

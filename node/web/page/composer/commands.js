@@ -8,6 +8,7 @@ import { errorToast } from "../dom.js";
 const COMMAND = /^\/([a-z?]+(\s|$)|\s*$|join(p|dm)\/)/i;
 /** These would choose the room's latest message, not the one that the user has in view. */
 const CHOOSES_TARGET = /^\/((reply|react|edit|delete|pin|unpin)(\s|$)|(thread|unread)$)/i;
+const ACTION = /^\/me\s+(\S.*)$/is;
 /** Two slashes stand for one, except in `// comment`. */
 const DOUBLED = /^\/\/(?!\/*[ \t!])/;
 
@@ -21,7 +22,7 @@ export const asTyped = (text) => (COMMAND.test(text) || DOUBLED.test(text) ? `/$
 function whyRefused(kind, line) {
   if (kind === "edit") return "does not work while you edit a message";
   if (CHOOSES_TARGET.test(line)) return "does not work in a reply: use the buttons of the message that you mean";
-  return /^\/me(\s|$)/i.test(line) ? "does not work in a reply" : "";
+  return /^\/me(\s|$)/i.test(line) ? "needs a text" : "";
 }
 
 /**
@@ -30,6 +31,9 @@ function whyRefused(kind, line) {
  */
 export function readTyped(kind, to, line) {
   if (!COMMAND.test(line)) return { post: { do: kind, to, text: line.replace(DOUBLED, "/") } };
+  // An action cannot be a reply. This is `slash::action_as_text`.
+  const action = kind === "reply" && ACTION.exec(line)?.[1];
+  if (action) return { post: { do: kind, to, text: `_${action}_` } };
   const why = whyRefused(kind, line);
   if (why) errorToast(`${line.split(/\s/)[0]} ${why}. To send it as text, start with //.`);
   return why ? null : { line };

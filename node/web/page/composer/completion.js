@@ -46,7 +46,8 @@ async function offerNames(typed, room) {
   );
   members.sort((a, b) => Number(b.online) - Number(a.online) || a.nick.localeCompare(b.nick));
   const options = members.slice(0, MAX_OPTIONS).map(({ nick, author, ambiguous, online }) => ({
-    text: `@${nick} `,
+    // The name alone would call all who have it.
+    text: ambiguous ? `@${nick.replaceAll(" ", "-")}#${shortKey(author)} ` : `@${nick} `,
     label: nick,
     detail: [ambiguous && shortKey(author), !online && "away"].filter(Boolean).join(" · "),
   }));

@@ -7,7 +7,9 @@ import { roomLabel } from "../words.js";
 import { asTyped, readTyped } from "./commands.js";
 
 /** @import { Drafts } from "./drafts.js" */
+/** @import { Target } from "./target.js" */
 /** @import { Input, Line } from "../types.js" */
+/** @typedef {(input: Input, target?: string) => void} Send */
 /** @typedef {{kind: "reply" | "edit", line: Line}} Context The line that the text answers or replaces. */
 
 /** The keyboard is probably on the screen. Its Enter is the only way to a new line, and is easily hit by mistake. */
@@ -38,6 +40,8 @@ export class Composer {
   /** The thread that a text without a context answers. */
   #thread;
   #drafts;
+  /** Only the room's input has one. In a thread, such commands are refused. */
+  #target;
   #room = "";
   /** Whether the input holds a draft that has returned, and was not touched since. */
   #isRestored = false;
@@ -49,7 +53,7 @@ export class Composer {
   /**
    * @param {HTMLElement} form
    * @param {Drafts} drafts
-   * @param {{send: (input: Input) => void, lastOwn: () => Line | undefined}} actions
+   * @param {{send: Send, lastOwn: () => Line | undefined, target?: Target}} actions
    * @param {{thread?: string, signal?: AbortSignal}} panel For the input of a thread, until that closes.
    */
   constructor(form, drafts, actions, { thread, signal } = {}) {
@@ -57,8 +61,10 @@ export class Composer {
     this.#input = /** @type {HTMLTextAreaElement} */ (this.#part("textarea"));
     this.#thread = thread;
     this.#drafts = drafts;
+    this.#target = actions.target;
     this.#input.addEventListener("input", () => {
       this.#changed();
+      if (!this.#context) this.#target?.typed(this.#input.value);
       void attempt(() => this.#complete());
     });
     this.#input.addEventListener("keydown", (event) => {
@@ -222,6 +228,7 @@ export class Composer {
   /** @param {string} text */
   #set(text) {
     this.#input.value = text;
+    this.#target?.reset();
     this.#completion?.close();
     this.#part(".context").hidden = !this.#context;
     this.#changed();
@@ -239,17 +246,20 @@ export class Composer {
     row.style.minHeight = "";
   }
 
-  /** @param {(input: Input) => void} send */
+  /** @param {Send} send */
   #submit(send) {
     const text = this.#input.value.trimEnd();
-    const target = this.#context?.line.key ?? this.#thread;
-    const input = target ? readTyped(this.#context?.kind ?? "reply", target, text) : { line: text };
+    const answered = this.#context?.line.key ?? this.#thread;
+    const input = answered ? readTyped(this.#context?.kind ?? "reply", answered, text) : { line: text };
     // The list would cover the reason for a refusal.
     this.#completion?.close();
     if (!text || !input) return;
+    const hasShownTarget = !!answered || (this.#target?.check(text) ?? true);
+    if (!hasShownTarget) return;
+    const target = this.#target?.lineFor(text)?.key;
     this.#set("");
     this.#endContext();
-    send(input);
+    send(input, target);
     this.#input.focus();
   }
 }

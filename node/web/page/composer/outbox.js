@@ -177,13 +177,18 @@ export class Outbox {
     errorToast(`What you wrote before closing the page ${fate}. It is a draft in ${[...places].join(", ")}.${note}`);
   }
 
-  /** @type {(room: string, input: Input, thread?: string) => void} */
-  add(room, input, thread) {
+  get isEmpty() {
+    return this.#items.length === 0;
+  }
+
+  /** @type {(room: string, input: Input, typedAt?: Pick<Item, "thread" | "target">) => void} */
+  add(room, input, { thread, target = null } = {}) {
     const token = [...crypto.getRandomValues(new Uint8Array(16))].map((byte) => byte.toString(16).padStart(2, "0"));
     const item = {
       room: room || null,
       input,
       thread,
+      target,
       token: token.join(""),
       partner: this.#partners.authorOf(room) ?? null,
     };

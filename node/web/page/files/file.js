@@ -46,8 +46,8 @@ function whyWaiting(room, sender, awaited) {
     : asSentence(awaited ?? "it arrives when somebody who has it is online");
 }
 
-/** @type {(file: File, line: {key: string, author: string}, reader: Reader) => HTMLElement} */
-export function renderFile({ name, size, type, status, awaited }, { key, author }, { room, isGuest }) {
+/** @type {(file: File, line: {author: string}, reader: Reader) => HTMLElement} */
+export function renderFile({ key, name, size, type, status, awaited }, { author }, { room, isGuest }) {
   const href = `file?${new URLSearchParams({ room, key })}`;
   const label = () => h("div", {}, h("bdi", {}, name), " ", h("small", {}, byteSize(size)));
   const card = (/** @type {Child[]} */ ...more) => h("div", { class: "card file" }, label(), ...more);

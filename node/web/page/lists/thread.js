@@ -123,7 +123,7 @@ class ThreadView {
     /** @param {Input} typed */
     const send = (typed) => {
       if ("post" in typed && typed.post.do === "reply") this.#readToEnd();
-      chat.send(typed, thread);
+      chat.send(typed, { thread });
     };
     const isEditable = (/** @type {Row} */ { line }) => isBy(line, chat.me) && !line.deleted && !line.earlier;
     const lastOwn = () => this.#viewport.visible.findLast(isEditable)?.line;

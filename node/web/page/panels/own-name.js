@@ -1,9 +1,9 @@
 // The user's name, and the one that a user without a name gets with their first message.
 
 import { call, tryLater } from "../connection.js";
-import { Remembered, byId, h, update } from "../dom.js";
+import { Remembered, byId, folded, h, update } from "../dom.js";
 
-/** @import { Room, State } from "../types.js" */
+/** @import { Member, Room, State } from "../types.js" */
 
 /** @type {Promise<string | null> | null} The login name, which is empty if there is none. */
 let offered = null;
@@ -30,6 +30,23 @@ export function showOwnName(state, room) {
   offered = null;
   byId("own-nick").textContent = nick ?? "a guest";
   byId("name-note").hidden = true;
+}
+
+/**
+ * Says that somebody who is online in the room has the user's name, until the user changes it or decides to keep it.
+ * @type {(state: State, room: Room | undefined, members: Member[]) => void}
+ */
+export function showTakenName({ me, guest }, room, members) {
+  const nick = room?.nick ?? "";
+  const remembered = new Remembered(me);
+  const isNamesake = (/** @type {Member} */ other) => other.author !== me && folded(other.nick) === folded(nick);
+  const isTaken = !guest && nick !== "" && members.some((member) => member.online && isNamesake(member));
+  byId("name-taken").hidden = !isTaken || remembered.get("kept name") === nick;
+  update(byId("name-taken-text"), nick, () => [new Text("Somebody else here is also called "), h("bdi", {}, nick)]);
+  byId("keep-name").onclick = () => {
+    remembered.set("kept name", nick);
+    byId("name-taken").hidden = true;
+  };
 }
 
 async function announce() {

@@ -37,7 +37,7 @@ import { linkRooms } from "./room-links.js";
  * @property {(key: string) => void} jump
  */
 
-export const MINUTE_SECONDS = 60;
+const MINUTE_SECONDS = 60;
 const HOUR_SECONDS = 60 * MINUTE_SECONDS;
 const DAY_SECONDS = 24 * HOUR_SECONDS;
 
@@ -157,8 +157,8 @@ function renderDelivery(delivery) {
 }
 
 /** @type {(line: Line) => string} */
-const lateness = ({ delay }) => {
-  if (!delay || delay < MINUTE_SECONDS) return "";
+export const lateness = ({ delay, among_read: isAmongRead }) => {
+  if (!isAmongRead || !delay || delay < MINUTE_SECONDS) return "";
   if (delay < 2 * HOUR_SECONDS) return ` · arrived ${Math.round(delay / MINUTE_SECONDS)} min late`;
   if (delay < 2 * DAY_SECONDS) return ` · arrived ${Math.round(delay / HOUR_SECONDS)} hours late`;
   return ` · arrived ${Math.round(delay / DAY_SECONDS)} days late`;

@@ -1,4 +1,4 @@
-// The one row that stands for the replies of a folded thread. The node decides what folds.
+// The row that stands for the unread replies of a folded thread that concern the reader. The node decides what folds.
 
 import { button, h } from "../dom.js";
 import { senderOf, textOf } from "../sender.js";
@@ -9,6 +9,7 @@ import { isFor } from "./line.js";
 /** @import { InboxCard, Line } from "../types.js" */
 /** @import { Reader } from "./line.js" */
 /** @import { Row } from "./viewport.js" */
+/** @typedef {Pick<InboxCard, "thread" | "unread"> & {mention?: Line | null}} UnreadReplies */
 
 /** More of a text never fits into the row. */
 const EXCERPT = /^.{0,160}/u;
@@ -20,12 +21,14 @@ const EXCERPT = /^.{0,160}/u;
 export const rowId = (line) => (line.folded ? `thread ${line.thread}` : line.key);
 
 /**
- * Leaves out the replies for which a newer one stands. The lines must be sorted.
- * @type {(lines: Line[]) => Line[]}
+ * Leaves out the replies for which a newer one stands. The lines must be sorted. What was a message `before` stays one.
+ * @type {(loaded: Line[], before: Line[]) => Line[]}
  */
-export function foldThreads(lines) {
+export function foldThreads(loaded, before) {
+  const shown = new Set(before.filter((line) => !line.folded).map((line) => line.key));
+  const lines = loaded.map((line) => (line.folded && shown.has(line.key) ? { ...line, folded: false } : line));
   const newest = new Map(lines.filter((line) => line.folded).map((line) => [line.thread, line.key]));
-  return lines.filter((line) => line.key >= (newest.get(line.thread) ?? ""));
+  return lines.filter((line) => shown.has(line.key) || line.key >= (newest.get(line.thread) ?? ""));
 }
 
 /** @type {(line: Line | undefined) => (Node | string)[]} */
@@ -44,7 +47,7 @@ export class ThreadRows {
   #reader;
   /** @type {Map<string, Line>} The first lines of the threads, which may be far outside of the window. */
   #roots = new Map();
-  /** @type {Map<string | null, number>} How many replies that concern the reader are unread, by the thread's first line. */
+  /** @type {Map<string | null, UnreadReplies>} The unread replies that concern the reader, by the thread's first line. */
   #unread = new Map();
 
   /** @param {Reader} reader */
@@ -63,14 +66,19 @@ export class ThreadRows {
     for (const key of this.#roots.keys()) if (!needed.has(key)) this.#roots.delete(key);
   }
 
-  /** @param {Pick<InboxCard, "thread" | "unread">[]} cards */
+  /** @param {UnreadReplies[]} cards */
   noteUnread(cards) {
-    this.#unread = new Map(cards.map((card) => [card.thread, card.unread]));
+    this.#unread = new Map(cards.filter((card) => card.unread > 0).map((card) => [card.thread, card]));
+  }
+
+  /** @param {Line} newest */
+  hasUnread(newest) {
+    return this.#unread.has(newest.thread ?? "");
   }
 
   /** @param {Line} newest */
   concernsReader(newest) {
-    return isFor(newest, this.#reader) || !!this.#unread.get(newest.thread ?? "");
+    return isFor(newest, this.#reader) || this.hasUnread(newest);
   }
 
   /**
@@ -80,20 +88,19 @@ export class ThreadRows {
   draw(newest, known) {
     const thread = newest.thread ?? "";
     const root = this.#roots.get(thread);
-    const unread = this.#unread.get(thread) ?? 0;
-    const json = JSON.stringify([newest, root, unread]);
+    const { unread = 0, mention } = this.#unread.get(thread) ?? {};
+    const json = JSON.stringify([newest, root, unread, mention]);
     if (known?.json === json) return known;
 
     const row = known ?? this.#emptyRow(newest, thread);
     row.line = newest;
     row.json = json;
-    row.element.classList.toggle("mentions", unread > 0);
     // The new count is pushed just after the reply.
     const count = root?.replies ?? 0;
     const replies = count > 1 ? `${count} replies` : "Replies";
     const title = h("span", {}, h("strong", {}, replies), h("span", { class: "root" }, " to ", ...excerptOf(root)));
-    const news = unread > 0 && h("strong", {}, `${unread} new · `);
-    const latest = h("span", { class: "newest" }, news, ...excerptOf(newest));
+    const news = h("strong", {}, `${unread} new · `);
+    const latest = h("span", { class: "newest" }, news, ...excerptOf(mention ?? newest));
     row.element.querySelector("button")?.replaceChildren(title, latest);
     return row;
   }
@@ -103,7 +110,7 @@ export class ThreadRows {
     const open = button(null, () => this.#reader.openThread({ key: thread }));
     const element = h(
       "article",
-      { class: "line thread-row", tabindex: -1, "data-thread": thread },
+      { class: "line thread-row mentions", tabindex: -1, "data-thread": thread },
       symbol("thread"),
       open,
     );

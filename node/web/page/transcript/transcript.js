@@ -1,7 +1,8 @@
 // A window of a room's lines, which follows the reader.
 //
 // The invariants: the window has no gaps, and no line leaves the screen unseen while the reader is away.
-// Of a folded thread, the window has only the newest reply, which is drawn as the thread's row.
+// Of a folded thread, the window has the replies that it has shown before, and the newest. That one is drawn as the thread's
+// row, but only while replies that concern the reader are unread.
 
 import { call, tryLater } from "../connection.js";
 import { byId, timeFormat } from "../dom.js";
@@ -9,15 +10,17 @@ import { redrawAroundMedia } from "../files/media.js";
 import { isBy } from "../sender.js";
 import { isGroup, roomLabel, roomTitle } from "../words.js";
 import { Folding, mayBeLong } from "./folding.js";
-import { MINUTE_SECONDS, isFor, renderLine } from "./line.js";
+import { isFor, lateness, renderLine } from "./line.js";
 import { Selection } from "./selection.js";
 import { ThreadRows, foldThreads, rowId } from "./thread-row.js";
 import { Viewport } from "./viewport.js";
 
-/** @import { InboxCard, Line, Position } from "../types.js" */
+/** @import { Line, Position } from "../types.js" */
 /** @import { Reader } from "./line.js" */
+/** @import { UnreadReplies } from "./thread-row.js" */
 /** @import { Row } from "./viewport.js" */
 /** @typedef {{added: Line[], changed: Line[]}} NewLines */
+/** @typedef {{lines: Line[], hasStart: boolean, hasEnd: boolean}} LineRange */
 /** @typedef {{line: string} | "unread" | "newest" | null} LoadTarget With null, the reader stays in place. */
 
 /** It is before all lines. As a reading position, it means that nothing was read yet. */
@@ -40,13 +43,27 @@ const NEXT_LOAD_MS = 1;
 const MAX_PUSHES = 200;
 /** Lines of one author within this time share a heading. */
 const GROUP_MS = 300_000;
+/** How many of the user's own lines the reading position stays behind, at most. The node reads them for each count. */
+const MAX_OWN_AFTER_POSITION = 20;
 const day = timeFormat({ dateStyle: "full" });
+
+/** @type {(a: Line, b: Line) => number} */
+const byKey = (a, b) => (a.key < b.key ? -1 : 1);
+
+/** @type {(range: LineRange, key: string) => boolean} */
+function covers({ lines, hasStart, hasEnd }, key) {
+  const first = lines[0]?.key ?? "";
+  const last = lines.at(-1)?.key ?? "";
+  return (hasStart || key >= first) && (hasEnd || key <= last);
+}
 
 export class Transcript {
   #log = byId("log");
   #reader;
   #position;
   #isWatched;
+  /** @type {Line[]} The window. Not every line has a row. */
+  #lines = [];
   /** @type {Row[]} */
   #rows = [];
   #viewport = new Viewport(this.#log, () => this.#rows);
@@ -111,6 +128,11 @@ export class Transcript {
     return this.#viewport.visible.findLast(({ line }) => line.thread || line.replies)?.line;
   }
 
+  /** The newest messages that the room shows. Null if the reader is so far away that they are not loaded. */
+  get newest() {
+    return this.#hasEnd ? this.#rows.map((row) => row.line).filter((line) => !line.folded) : null;
+  }
+
   /** The key of the first row on the screen. */
   get #topKey() {
     return this.#viewport.visible[0]?.line.key;
@@ -122,29 +144,41 @@ export class Transcript {
   }
 
   /**
-   * Takes the lines on the screen as read, and returns the key of the newest. Returns nothing while the reader is away, or
+   * Takes the lines on the screen as read, and returns the reading position. Returns nothing while the reader is away, or
    * has jumped over unread lines.
    * @param {string} read How far the room is read, as far as the program knows.
+   * @param {boolean} hasMark A mark as unread ends only at the position from before it, which may be an own line.
    */
-  readVisible(read) {
+  readVisible(read, hasMark) {
     if (read > this.#read) this.#read = read;
     if (this.#hasJumped && (this.#target || this.hasSkipped)) return undefined;
     this.#hasJumped = false;
     if (!this.#isWatched()) return undefined;
-    const lastSeenRow = this.isAtEnd ? this.#rows.at(-1) : this.#viewport.lastWhole;
-    const seen = lastSeenRow?.line.key;
+    const lastSeen = this.isAtEnd ? this.#lines.at(-1) : this.#viewport.lastWhole?.line;
+    const seen = hasMark ? lastSeen?.key : this.#beforeOwnLines(lastSeen?.key ?? "");
     if (seen && seen > this.#read) this.#read = seen;
     return seen;
   }
 
+  /**
+   * Returns the last line of others up to this one. Writing is no proof of having read what is still on its way.
+   * @param {string} last
+   */
+  #beforeOwnLines(last) {
+    const candidates = this.#lines.filter((line) => line.key <= last).slice(-MAX_OWN_AFTER_POSITION - 1);
+    const ofOthers = candidates.findLast((line) => !isBy(line, this.#reader.me));
+    const hasTooManyOwn = candidates.length > MAX_OWN_AFTER_POSITION;
+    return ofOthers?.key ?? (hasTooManyOwn ? candidates[0]?.key : undefined);
+  }
+
   /** Whether a jump has left unread lines above the screen. */
   get hasSkipped() {
-    const first = this.#rows[0]?.line.key;
+    const first = this.#lines[0]?.key;
     const top = this.#topKey;
     if (!this.#hasJumped || !this.#read || !first || !top) return false;
     const hasUnreadBeforeWindow = !this.#hasStart && first > this.#read;
     if (hasUnreadBeforeWindow) return true;
-    const firstUnread = this.#firstUnread(this.#lines());
+    const firstUnread = this.#firstUnread(this.#lines);
     return firstUnread !== undefined && firstUnread < top;
   }
 
@@ -154,14 +188,14 @@ export class Transcript {
    */
   rewind(read) {
     this.#read = read;
-    const first = this.#firstUnread(this.#lines()) ?? "";
+    const first = this.#firstUnread(this.#lines) ?? "";
     if (first !== this.#firstNew) this.#viewport.keepPlace(() => this.#replace(this.#rows, first));
   }
 
-  /** @param {Pick<InboxCard, "thread" | "unread">[]} cards */
+  /** @param {UnreadReplies[]} cards */
   showUnreadReplies(cards) {
     this.#threads.noteUnread(cards);
-    for (const row of this.#rows) if (row.line.folded) this.#threads.draw(row.line, row);
+    if (this.#lines.some((line) => line.folded)) this.#show(this.#lines, { stopsAtUnread: !this.#isWatched() });
   }
 
   jumpToUnread() {
@@ -186,7 +220,7 @@ export class Transcript {
   /** Loads what was missed without a connection, and stops at the first of it. */
   resume() {
     // A room that was opened without a connection has chosen its target by an outdated count.
-    const wasOpenedOffline = this.#target === "newest" && this.#rows.length === 0;
+    const wasOpenedOffline = this.#target === "newest" && this.#lines.length === 0;
     if (wasOpenedOffline && this.#read > FIRST_KEY) this.#target = null;
     if (this.#viewport.isFollowing) this.#target ??= "unread";
     this.reload();
@@ -213,7 +247,7 @@ export class Transcript {
 
   /** Draws the lines again if the time zone has changed. */
   followZone() {
-    if (this.#rows.length && new Date().getTimezoneOffset() !== this.#zone) this.#show(this.#lines());
+    if (this.#rows.length && new Date().getTimezoneOffset() !== this.#zone) this.#show(this.#lines);
   }
 
   /** @param {number} delay */
@@ -247,19 +281,19 @@ export class Transcript {
     const { above, below, isFollowing } = this.#viewport;
     const isScreenFull = above > 0;
     if (hasNews && this.isAtEnd && isScreenFull) return BUSY_GATHER_MS;
-    const first = this.#rows[0]?.line.key;
-    const last = this.#rows.at(-1)?.line.key;
+    const first = this.#lines[0]?.key;
+    const last = this.#lines.at(-1)?.key;
     // A full window makes room by dropping its newest rows, which must stay while the reader follows them.
-    const canTakeOlder = isFollowing ? this.#rows.length < MAX_ROWS : this.#rows.length <= MAX_ROWS;
-    const needsOlder = above < NEAR || this.#rows.length < MIN_ROWS;
+    const canTakeOlder = isFollowing ? this.#lines.length < MAX_ROWS : this.#lines.length <= MAX_ROWS;
+    const needsOlder = above < NEAR || this.#lines.length < MIN_ROWS;
     if (!this.#hasStart && needsOlder && canTakeOlder) {
       const { lines, more } = await this.#load({ before: first });
       this.#hasStart = !more;
-      this.#show([...lines, ...this.#lines()]);
+      this.#show([...lines, ...this.#lines]);
     } else if (!this.#hasEnd && below < NEAR) {
       const { lines, more } = await this.#load({ after: last });
       this.#hasEnd = !more;
-      this.#show([...this.#lines(), ...lines]);
+      this.#show([...this.#lines, ...lines]);
     } else return null;
     return NEXT_LOAD_MS;
   }
@@ -271,8 +305,17 @@ export class Transcript {
     return page;
   }
 
-  #lines() {
-    return this.#rows.map((row) => row.line);
+  /**
+   * Adds the replies that are shown here, and that a load has left out since their thread has grown.
+   * @type {(loaded: LineRange) => Promise<Line[]>}
+   */
+  async #withShownReplies(loaded) {
+    const loadedKeys = new Set(loaded.lines.map((line) => line.key));
+    const shown = this.#lines.filter((line) => line.thread && !line.folded && !loadedKeys.has(line.key));
+    const keys = shown.map((line) => line.key).filter((key) => covers(loaded, key));
+    if (keys.length === 0) return loaded.lines;
+    const replies = await call("refresh", { room: this.#reader.room, keys });
+    return [...loaded.lines, ...replies].sort(byKey);
   }
 
   /** @returns {LoadTarget} */
@@ -300,6 +343,8 @@ export class Transcript {
     this.#isStale = false;
     const older = await this.#load({ before: around || undefined });
     const newer = around ? await this.#load({ after: older.lines.at(-1)?.key ?? FIRST_KEY }) : null;
+    const loaded = { lines: [...older.lines, ...(newer?.lines ?? [])], hasStart: !older.more, hasEnd: !newer?.more };
+    const lines = await this.#withShownReplies(loaded);
     // The target is cleared only below, so that a failed load is repeated, and a jump during the load is not lost.
     const hasNewTarget = this.#target !== target && this.#target !== null;
     if (hasNewTarget) {
@@ -308,15 +353,14 @@ export class Transcript {
     }
 
     this.#target = null;
-    this.#hasStart = !older.more;
-    this.#hasEnd = !newer?.more;
+    this.#hasStart = loaded.hasStart;
+    this.#hasEnd = loaded.hasEnd;
     if (target) this.#viewport.isFollowing = !wanted;
-    const lines = [...older.lines, ...(newer?.lines ?? [])];
     // For a reader who is away, only what arrives after this load stops the screen.
     const goesToNewest = target && !around;
     if (goesToNewest && !this.#isWatched()) this.#read = lines.at(-1)?.key ?? this.#read;
     this.#show(lines, { stopsAtUnread: target === "unread" && !!around });
-    const row = this.#rows.find((row) => row.line.key === wanted);
+    const row = wanted && this.#rows.find(({ line }) => line.key === wanted || line.file?.key === wanted);
     if (row) this.#showFound(row);
     else if (wanted) this.#scrolled();
   }
@@ -333,24 +377,20 @@ export class Transcript {
 
   #applyPushes() {
     if (this.#pushes.length === 0) return;
-    const lines = new Map(this.#lines().map((line) => [line.key, line]));
-    const first = this.#rows[0]?.line.key ?? "";
-    const last = this.#rows.at(-1)?.line.key ?? "";
+    const lines = new Map(this.#lines.map((line) => [line.key, line]));
+    const range = { lines: this.#lines, hasStart: this.#hasStart, hasEnd: this.#hasEnd };
     for (const { added, changed } of this.#pushes.splice(0)) {
       this.#threads.noteRoots([...added, ...changed]);
-      for (const line of added) {
-        const isInWindow = (this.#hasStart || line.key >= first) && (this.#hasEnd || line.key <= last);
-        if (isInWindow) lines.set(line.key, line);
-      }
+      for (const line of added) if (covers(range, line.key)) lines.set(line.key, line);
       for (const line of changed) {
         const known = lines.get(line.key);
         if (!known) continue;
-        // What it answers has arrived late. No push names the other replies that fold because of that.
-        if (known.folded !== line.folded || known.thread !== line.thread) this.#isStale = true;
+        // What it answers has arrived late. No push names the other replies whose thread changes with that.
+        if (known.thread !== line.thread) this.#isStale = true;
         lines.set(line.key, line);
       }
     }
-    const sorted = [...lines.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
+    const sorted = [...lines.values()].sort(byKey);
     this.#show(sorted, { stopsAtUnread: !this.#isWatched() });
   }
 
@@ -361,7 +401,7 @@ export class Transcript {
    */
   #show(loaded, { stopsAtUnread = false } = {}) {
     if (this.#closed.signal.aborted) return;
-    const lines = foldThreads(loaded);
+    const lines = foldThreads(loaded, this.#lines);
     this.#threads.keepRootsOf(lines);
     const viewport = this.#viewport;
     // In a busy room, this may come before the event that reports the reader's scrolling.
@@ -375,11 +415,18 @@ export class Transcript {
     const old = new Map(zone === this.#zone ? this.#rows.map((row) => [rowId(row.line), row]) : []);
     this.#zone = zone;
     const draw = (/** @type {Line} */ line) => this.#draw(line, old.get(rowId(line)));
-    const firstNew = unread ?? this.#firstNewAmong(lines);
-    viewport.keepPlace(() => this.#replace(lines.slice(start, start + MAX_ROWS).map(draw), firstNew));
-    const stop = this.#rows.find((row) => row.line.key === unread);
+    this.#lines = lines.slice(start, start + MAX_ROWS);
+    const drawn = this.#lines.filter((line) => this.#hasRow(line));
+    const firstNew = unread ?? this.#firstNewAmong(drawn);
+    viewport.keepPlace(() => this.#replace(drawn.map(draw), firstNew));
+    const stop = unread && this.#rows.find((row) => row.line.key >= unread);
     if (stop) viewport.show(stop.element, this.#hasEnd);
     this.#showWayBack();
+  }
+
+  /** @param {Line} line */
+  #hasRow(line) {
+    return line.folded ? this.#threads.hasUnread(line) : !line.attached;
   }
 
   /**
@@ -388,7 +435,7 @@ export class Transcript {
    */
   #windowStart(lines, top) {
     const lastScreen = lines.length - Math.ceil(innerHeight / MIN_ROW_HEIGHT);
-    const newestDrawn = this.#rows.at(-1)?.line.key ?? "";
+    const newestDrawn = this.#lines.at(-1)?.key ?? "";
     const isScreenAllNew = (lines[lastScreen]?.key ?? "") > newestDrawn;
     // Drawing what nobody sees would delay the first screen, and in a burst the keys. It is loaded in a pause.
     if (!top && this.isAtEnd && isScreenAllNew) return lastScreen;
@@ -397,7 +444,7 @@ export class Transcript {
   }
 
   /**
-   * The rule "New" stays in its place when the reply under it is folded away.
+   * The rule "New" stays in its place when the thread's row under it moves on, or goes.
    * @param {Line[]} lines
    */
   #firstNewAmong(lines) {
@@ -426,7 +473,7 @@ export class Transcript {
   #firstUnread(lines) {
     const counts = (/** @type {Line} */ line) =>
       line.folded ? this.#threads.concernsReader(line) : !isBy(line, this.#reader.me) && !line.muted && !line.deleted;
-    const first = lines.find((line) => line.key > this.#read && counts(line));
+    const first = lines.find((line) => line.key > this.#read && !line.attached && counts(line));
     if (first) return first.key;
     // The first unread line may come after the window, so the last line stands in for it.
     return this.#hasEnd ? undefined : lines.at(-1)?.key;
@@ -500,7 +547,7 @@ export class Transcript {
     if (rule) element.dataset.rule = rule;
     else delete element.dataset.rule;
     const isSameTalk = before?.author === line.author && !before.bot && !line.bot && line.time - before.time < GROUP_MS;
-    const showsDelay = (line.delay ?? 0) >= MINUTE_SECONDS;
+    const showsDelay = lateness(line) !== "";
     const isBesideThread = line.folded || before?.folded;
     element.classList.toggle("continues", isSameTalk && !isBesideThread && !rule && !line.action && !showsDelay);
   }

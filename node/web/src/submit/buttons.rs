@@ -85,7 +85,13 @@ pub(crate) enum Button {
     },
 
     TrustNetwork,
+    /// Like `TrustNetwork`, after a dialog that has warned.
+    TrustEverybodyHere,
+    Admit {
+        author: AuthorId,
+    },
     NewRoomHere,
+    GoOnline,
     GuardRooms {
         on: bool,
     },
@@ -208,7 +214,10 @@ impl Button {
             }
 
             Self::TrustNetwork => Command::Home(homes::HomeAction::Add { confirmed: false }),
+            Self::TrustEverybodyHere => Command::Home(homes::HomeAction::Add { confirmed: true }),
+            Self::Admit { author } => Command::Home(homes::HomeAction::Admit(author.to_string())),
             Self::NewRoomHere => Command::NewRoomHere,
+            Self::GoOnline => Command::Offline(false),
             Self::GuardRooms { on } => Command::Home(homes::HomeAction::Guard(on)),
             Self::AnswerLink { allow } => Command::Device(devices::DeviceAction::Answer(allow)),
             Self::AcceptCopy { device } => Command::Device(devices::DeviceAction::Accept(device)),
@@ -261,7 +270,9 @@ impl Button {
     pub(crate) fn for_answer(answer: Command) -> Option<Self> {
         Some(match answer {
             Command::NewRoomHere => Self::NewRoomHere,
-            Command::Home(homes::HomeAction::Add { confirmed: false }) => Self::TrustNetwork,
+            Command::Offline(false) => Self::GoOnline,
+            Command::Home(homes::HomeAction::Add { confirmed: true }) => Self::TrustEverybodyHere,
+            Command::Home(homes::HomeAction::Admit(key)) => Self::Admit { author: AuthorId::from_hex(&key)? },
             Command::Home(homes::HomeAction::Guard(on)) => Self::GuardRooms { on },
             Command::Device(devices::DeviceAction::Answer(allow)) => Self::AnswerLink { allow },
             Command::Device(devices::DeviceAction::Accept(device)) => Self::AcceptCopy { device },
@@ -348,7 +359,9 @@ mod tests {
     fn button_of_an_alert_does_what_its_answer_does() {
         let key = "ab".repeat(32);
         let lines = [
-            "/here".to_owned(),
+            "/here yes".to_owned(),
+            "/online".to_owned(),
+            format!("/admit {key}"),
             "/here new".to_owned(),
             "/here guard on".to_owned(),
             "/link yes".to_owned(),

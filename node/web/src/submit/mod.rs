@@ -67,7 +67,8 @@ operations! {
 
     /// Carries out an input. The node stores only one post for each `token`, and `again` says that an earlier attempt may have
     /// arrived. `partner` is whom the user has meant by a conversation's alias. Without `adds_reaction`, which a page of
-    /// release 0.6 does not send, a typed `/react` replaces the user's reactions.
+    /// release 0.6 does not send, a typed `/react` replaces the user's reactions. `target` is the line that the page
+    /// has shown as that of a typed command, such as `/reply`.
     #[operation("submit", Once, page = Guests)]
     fn submit(
         &self,
@@ -78,6 +79,7 @@ operations! {
         answer: Option<Reply>,
         partner: Option<AuthorId>,
         #[serde(default)] adds_reaction: bool,
+        target: Option<HexKey>,
     ) -> Output {
         let (line, parsed) = match input {
             Input::Line(line) => {
@@ -111,7 +113,8 @@ operations! {
             let why = "the connection was lost before this was confirmed: check whether it was done";
             return Err(Problem::new("unconfirmed", why));
         }
-        let context = ExecutionContext { token, adds_reaction, ..self.context(room) };
+        let target = target.map(|HexKey(key)| key);
+        let context = ExecutionContext { token, adds_reaction, target, ..self.context(room) };
         let output = self.run(context, command?, answer).await?;
         Ok(Output { gives_back, ..output.with_advice_as_notice() })
     }
@@ -265,6 +268,10 @@ pub(super) fn parse_command(line: String) -> Result<Command, Problem> {
             "nothing was sent: the message is empty, or had an invitation in it and was not kept",
         )),
         Ok(Some(Command::File(_) | Command::Quit)) => Err(Problem::new("usage", "the page has no such command")),
+        // All tabs share one connection to the node, so closing a tab could end neither.
+        Ok(Some(Command::Offline(true) | Command::Trace(_))) => {
+            Err(Problem::new("usage", "only the chat in a terminal has this command"))
+        }
         // Only a button exports. A typed command could name any folder, and would hold up the page's outbox until it is done.
         Ok(Some(Command::Team(action))) if matches!(*action, TeamAction::Export { .. }) => {
             Err(Problem::new("usage", "click the team's name, then “Rooms” and “Export all rooms”"))
