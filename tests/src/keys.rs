@@ -68,7 +68,8 @@ impl Key {
             Self::Tab => b"\t".to_vec(),
             Self::BackTab => b"\x1b[Z".to_vec(),
             Self::Backspace => b"\x7f".to_vec(),
-            Self::Escape => b"\x1b".to_vec(),
+            // A bare escape and a key that follows it at once would be one key with Alt.
+            Self::Escape => b"\x1b[27u".to_vec(),
             Self::With(Modifier::Alt, key @ (Self::Enter | Self::Backspace | Self::Tab)) => {
                 [b"\x1b", key.bytes(false).as_slice()].concat()
             }

@@ -114,8 +114,7 @@ impl Terminal {
         slow_motion::pause_after_typing();
     }
 
-    /// Presses a key. After an Escape, wait for its effect: the program would take it and what follows at once for one
-    /// key.
+    /// Presses a key.
     pub fn key(&self, key: Key) {
         self.send_bytes(&key.bytes(self.screen().application_cursor()));
     }

@@ -18,7 +18,7 @@ fn client_sees_team_rooms_only_if_it_asks() {
     let [ann] = team_on(&Machine::loopback(), ["ann"]);
     for asks in [false, true] {
         let (mut raw, hello) = RawSocket::attach(ann.launch());
-        assert_eq!(hello["level"], 3);
+        assert_eq!(hello["level"], 4);
         assert!(!names_room(hello));
         let mut ask = |mut request: Value| {
             if asks {

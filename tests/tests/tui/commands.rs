@@ -123,7 +123,7 @@ fn search_hit_opens_in_any_room() {
         enter(&ann, "/search needle");
         let screen = ann.wait("what is found", |screen| screen.contains("found") && typed(screen).is_empty());
         let has_old_hit = screen.contains("a needle in the hay");
-        let has_new_hit = screen.contains("ann·") && screen.contains(" a pin is no needle");
+        let has_new_hit = screen.contains("ann#") && screen.contains(" a pin is no needle");
         if has_old_hit && has_new_hit {
             break;
         }
@@ -150,14 +150,14 @@ fn help_lists_keys_and_commands() {
     let ann = sit(Machine::loopback().chat("ann").options(["--memory"]), SIZE);
     ann.key(Key::F(1));
     ann.wait("the keys", |screen| screen.contains("─ help ─") && screen.contains("Ctrl-U, Ctrl-Z"));
-    ann.key(Key::PageDown);
-    ann.wait_text("/search WORDS");
-    ann.key(Key::PageDown);
-    ann.wait_text("/contacts");
-    ann.key(Key::PageDown);
-    ann.wait_text("/quit");
+    for command in ["/reply TEXT", "/search WORDS"] {
+        ann.key(Key::PageDown);
+        ann.wait_text(command);
+    }
+    ann.key(Key::End);
+    ann.wait_text("/fingerprint");
     ann.key(Key::Escape);
-    wait_gone(&ann, "/quit");
+    wait_gone(&ann, "/fingerprint");
     // Typed text goes to the input again.
     enter(&ann, "thank you");
     ann.wait_text("│ thank you");

@@ -114,16 +114,15 @@ fn close_thread(ann: &Terminal) {
 
 #[test]
 #[ignore = "slow"]
-fn busy_thread_is_one_row_and_one_card_and_can_be_muted() {
+fn busy_thread_is_one_card_and_can_be_muted() {
     let machine = Machine::loopback();
     let (ann, bob) = busy_thread(&machine, 40);
     ann.type_text("@");
     ann.wait("only the mention", |screen| screen.contains("@ shows all") && !screen.contains("dish"));
     click(&ann, "● mention");
-    let screen = wait_texts(&ann, &["↳ 40 replies (40 new)", "dish040", "hello", "inbox 1"]);
-    assert!(!screen.contains("dish039"), "{screen}");
+    wait_texts(&ann, &["┃ @ann look", "inbox 1"]);
 
-    click(&ann, "↳ 40 replies (");
+    click(&ann, "↳ 40 replies");
     wait_texts(&ann, &["─ new ─", "dish001", "Alt-M mutes"]);
     enter(&ann, "enough");
     bob.wait_text("enough");
@@ -131,11 +130,12 @@ fn busy_thread_is_one_row_and_one_card_and_can_be_muted() {
     ann.key(Key::Alt('m'));
     ann.wait_text("Alt-M follows");
     close_thread(&ann);
+    ann.key(Key::Escape);
     bob.send("/reply dessert");
     bob.send("/reply @ann coffee?");
-    wait_texts(&ann, &["↳ 43 replies (1 new)", "inbox 1"]);
+    wait_texts(&ann, &["dessert", "┃ @ann coffee?"]);
+    wait_inbox_read(&ann);
 
-    // Her latest message is folded away, and the question is on the screen.
     enter(&ann, "/edit plenty");
     ann.key(Key::Alt('t'));
     ann.wait("the reply, edited", |screen| screen.contains("↪ ann: plenty") && screen.contains("← thread"));

@@ -1,10 +1,9 @@
 //! Messages that arrive late, while the history is read: nothing moves under the reader's eyes.
 
-use std::time::{Duration, Instant};
+use distchat_tests::{Chat, Key, Launch, Machine, PATIENCE, Screen, Terminal, is_message};
 
-use distchat_tests::{Chat, Key, Launch, Machine, PATIENCE, Terminal, is_message};
-
-use super::{SIZE, say_before_others, sit, stop, transcript};
+use super::{SIZE, enter, let_messages_age, say_before_others, sit, stop, transcript, wait_texts, write_down};
+use crate::common::eventually;
 
 const LATE: &str = "I said this on the train";
 
@@ -24,11 +23,7 @@ fn apart() -> (Machine, Chat) {
         ann.say(&format!("line {number}."));
     }
     ann.wait_text("line 80.");
-    // A message that arrives within two seconds is not shown as late.
-    let said = Instant::now();
-    while said.elapsed() < Duration::from_millis(2_100) {
-        std::thread::sleep(Duration::from_millis(50));
-    }
+    let_messages_age();
     ann.stop();
     bob.stop();
     (here, bob)
@@ -49,13 +44,13 @@ fn without_receipt(row: &str) -> &str {
 }
 
 /// The transcript without its receipts.
-fn unmarked(screen: &distchat_tests::Screen) -> Vec<String> {
+fn unmarked(screen: &Screen) -> Vec<String> {
     transcript(screen).iter().map(|row| without_receipt(row).to_owned()).collect()
 }
 
 /// The texts of the messages on the screen.
-fn messages(screen: &distchat_tests::Screen) -> Vec<String> {
-    let rows = unmarked(screen).into_iter().filter(|row| !row.contains("bob joined"));
+fn messages(screen: &Screen) -> Vec<String> {
+    let rows = unmarked(screen).into_iter().filter(|row| !row.contains("bob is online"));
     rows.map(|row| row.rsplit('│').next().unwrap_or_default().trim().to_owned()).collect()
 }
 
@@ -101,9 +96,41 @@ fn late_message_above_the_screen_is_announced_and_clickable() {
     meet(&mut bob, &here);
     let screen = ann.wait_text("1 earlier message arrived");
     // At the end of the transcript, the note of Bob's arrival pushes the top row out.
-    let pushed_out = if screen.contains("bob joined") { 1 } else { 0 };
+    let pushed_out = if screen.contains("bob is online") { 1 } else { 0 };
     assert_eq!(messages(&screen), before[pushed_out..], "{screen}");
     let (column, row) = screen.find("1 earlier message arrived").expect("it is on the screen");
     ann.click(column, row);
     ann.wait_text(LATE);
+}
+
+#[test]
+fn missed_messages_are_new_and_not_late_after_a_greeting() {
+    let machine = Machine::loopback();
+    let mut ann = sit(machine.chat("ann"), SIZE);
+    let mut bob = machine.chat("bob").start();
+    bob.say("see you tomorrow");
+    ann.wait_text("see you tomorrow");
+    stop(&mut ann);
+    bob.stop();
+    write_down(machine.chat("bob"), (1..=60).map(|number| format!("missed {number}.")));
+    let_messages_age();
+
+    let ann = sit(machine.chat("ann"), SIZE);
+    enter(&ann, "good morning");
+    ann.wait_text("│ good morning");
+    bob.restart();
+    let caught_up = wait_texts(&ann, &["missed 60.", "good morning", "in sync"]);
+    assert!(!caught_up.contains("late") && !caught_up.contains("earlier"), "{caught_up}");
+
+    // The newest messages come first.
+    let has_first_missed = |screen: &Screen| screen.contains("─ new ─") && screen.contains("missed 1.");
+    bob.wait_text("good morning");
+    eventually("Alt-A leads to the first missed message", || {
+        ann.key(Key::Alt('a'));
+        has_first_missed(&ann.wait_text("─ new ─"))
+    });
+    let screen = ann.wait("the first missed message", has_first_missed);
+    let (_, divider) = screen.find("─ new ─").unwrap();
+    assert!(screen.row(divider + 1).ends_with("missed 1."), "{screen}");
+    assert!(!screen.contains("late"), "{screen}");
 }

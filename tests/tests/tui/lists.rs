@@ -29,9 +29,9 @@ fn people_are_invited_muted_removed_and_blocked_from_menus() {
         enter(&ann, typed);
         wait_room(&ann, room);
         enter(&ann, "/invite");
-        ann.wait_text("│ bob·");
+        ann.wait_text("│ bob#");
         enter(&ann, "bo");
-        click(&ann, "invite bob·");
+        click(&ann, "invite bob#");
         bob.key(Key::Alt('i'));
         bob.wait("the invitation", |screen| {
             screen.rows().iter().any(|row| row.contains("│ ● ann") && row.contains(name))

@@ -87,7 +87,7 @@ fn rooms_are_open_again_until_they_are_left() {
 
     // Whoever names a room gets that one, and a script always gets the default one.
     let mut ann = sit(launch().room("garden"), SIZE);
-    assert!(!wait_room(&ann, "garden").contains("rust"), "{}", ann.screen());
+    assert!(!wait_room(&ann, "garden").contains("2 rust"), "{}", ann.screen());
     stop(&mut ann);
     let script = launch().start();
     let rooms = script.ask("/rooms", "rooms");

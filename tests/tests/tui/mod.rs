@@ -2,6 +2,7 @@
 //! on a terminal of its own, and wait for what a user would see.
 
 mod commands;
+mod experiment;
 mod hostile;
 mod inbox;
 mod late;
@@ -15,7 +16,9 @@ mod options;
 mod rooms;
 mod sizes;
 mod status;
+mod targets;
 mod terminal;
+mod threads;
 mod typing;
 
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -125,6 +128,11 @@ pub(crate) fn write_down(launch: Launch, lines: impl IntoIterator<Item = String>
     let input: String = lines.into_iter().map(|line| line + "\n").collect();
     let finished = launch.options(["--linger", "0"]).run(input.as_bytes());
     assert_eq!(finished.code, Some(0), "{:?}", finished.stderr);
+}
+
+/// Lets the messages that were just written grow old enough to count as delayed.
+pub(crate) fn let_messages_age() {
+    std::thread::sleep(Duration::from_millis(2_100));
 }
 
 /// Says something. When this returns, the message is stored, and anything said elsewhere from then on is newer.

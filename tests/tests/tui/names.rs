@@ -22,7 +22,7 @@ fn authors_with_the_same_nick_are_told_apart_by_key() {
     let (ann, bob) = meet("ana");
     let hers = bob.wait_text("I am ana").author;
     for (author, text) in [(bob.author(), "no, I am"), (hers, "I am ana")] {
-        let name = format!("ana·{} │ {text}", &author[..8]);
+        let name = format!("ana#{} │ {text}", &author[..4]);
         ann.wait_text(&name);
     }
 }
@@ -32,9 +32,9 @@ fn a_name_that_looks_like_another_is_marked() {
     // The first letter is a Cyrillic one.
     let other = "\u{430}na";
     let (ann, bob) = meet(other);
-    ann.wait_text(&format!("≈{other}·{} │ no, I am", &bob.author()[..8]));
+    ann.wait_text(&format!("≈{other}#{} │ no, I am", &bob.author()[..4]));
     // Only the reader can know which of the two is genuine, so both are marked.
-    ann.wait("the other one, too", |screen| screen.contains("≈ana·"));
+    ann.wait("the other one, too", |screen| screen.contains("≈ana#"));
     bob.send("/nick carla");
     bob.say("then I am carla");
     ann.wait_text("carla │");

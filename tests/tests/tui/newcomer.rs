@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use distchat_tests::{Chat, Key, Machine, Screen, Terminal, binary::workspace, skip};
 
-use super::{SIZE, bar, enter, sit, wait_company, wait_room, wait_typed, write_down};
+use super::{SIZE, bar, enter, sit, stop, wait_company, wait_gone, wait_room, wait_texts, wait_typed, write_down};
 use crate::common::{eventually, run, wait_complete};
 
 /// Waits for a message in the reader's current room, and returns its author's nick, which may arrive after it.
@@ -255,4 +255,76 @@ fn colleagues_who_type_the_commands_of_a_team_get_their_login_names() {
         let members = serde_json::Value::from(run(&ana, &["team", "members", "acme"])).to_string();
         members.contains(r#""bo""#) && members.contains(r#""ana""#)
     });
+}
+
+#[test]
+fn classmates_with_one_login_are_told_apart_and_can_be_addressed() {
+    let machine = Machine::loopback();
+    let students = ["a", "b", "c"].map(|profile| {
+        let home = machine.directory().join(profile);
+        sit(machine.chat("default").data_dir(home).env("USER", "student"), (110, 24))
+    });
+    for (number, student) in students.iter().enumerate() {
+        enter(student, &format!("I am number {number}"));
+    }
+    for student in &students {
+        wait_texts(student, &["number 0", "number 1", "number 2", "the name student is taken here", "/nick"]);
+    }
+    let [first, second, third] = &students;
+    let screen =
+        first.wait("three tags", |screen| screen.rows().iter().filter(|row| row.contains("● student#")).count() == 3);
+    let (_, row) = screen.find("I am number 1").unwrap();
+    let shown = screen.row(row).split_whitespace().find(|word| word.contains('#')).unwrap().to_owned();
+    assert!(shown.starts_with("student#"), "{screen}");
+
+    enter(first, &format!("@{shown} only you"));
+    second.wait_text(&format!("┃ @{shown} only you"));
+    third.wait_text(&format!("│ @{shown} only you"));
+    enter(second, "/nick bea");
+    wait_gone(second, "is taken here");
+    enter(second, "/nick student");
+    second.wait_text("is taken here");
+    first.wait_text(&format!("● {shown}"));
+    enter(first, &format!("/msg {shown} in private"));
+    second.wait_text("dm/student");
+}
+
+#[test]
+fn chat_names_the_joined_rooms_that_are_not_open() {
+    let machine = Machine::loopback();
+    let mut ann = sit(machine.chat("ann").room("rust"), SIZE);
+    stop(&mut ann);
+    let ann = sit(machine.chat("ann").room("general"), SIZE);
+    ann.wait_text("not open, so you miss their messages: rust; type /join rust");
+}
+
+#[test]
+fn connect_says_that_it_has_succeeded() {
+    let bob = Machine::loopback().chat("bob").start();
+    let address = bob.ready("listen")[0].as_str().unwrap().to_owned();
+    let ann = sit(Machine::loopback().chat("ann"), SIZE);
+    enter(&ann, &format!("/connect {address}"));
+    ann.wait_text("connected to");
+}
+
+#[test]
+fn commands_of_irc_do_or_name_what_is_meant() {
+    let ann = sit(Machine::loopback().chat("ann").room("general"), SIZE);
+    for (line, answer) in [("/whois bob", "/who lists"), ("/clear", "/leave closes"), ("/list", "0 messages")] {
+        enter(&ann, line);
+        ann.wait_text(answer);
+    }
+}
+
+#[test]
+fn piped_hello_shows_no_diagnostics_on_a_terminal() {
+    let launch = Machine::loopback().chat("ann");
+    let mut shell = launch.shell("/bin/sh");
+    shell.args(["-c", "echo hello | distchat --linger 0"]);
+    let mut terminal = Terminal::run(launch, shell, (200, 24));
+    assert_eq!(terminal.wait_exit(), Some(0));
+    let screen = terminal.screen();
+    let rows: Vec<String> = screen.rows().into_iter().filter(|row| !row.is_empty()).collect();
+    assert!(screen.contains("hello") && rows.len() <= 4, "{screen}");
+    assert!(!screen.contains("/ip4/"), "{screen}");
 }

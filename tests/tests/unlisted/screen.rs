@@ -34,9 +34,9 @@ fn chat_shows_private_rooms_and_group_messages_by_their_titles() {
 
     // The list has colleagues, and no invitation to the team.
     enter(&bob, "/invite");
-    let screen = wait_texts(&bob, &["add to acme/deal", "cyd·"]);
+    let screen = wait_texts(&bob, &["add to acme/deal", "cyd#"]);
     assert!(!screen.contains("invitation to copy"), "{:#?}", screen.rows());
-    click(&bob, "cyd·");
+    click(&bob, "cyd#");
     bob.wait_text("for good");
     answer(&bob, "add cyd");
     wait_line(&machine.chat("cyd"), &deal, "the price is nine");

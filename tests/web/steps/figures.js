@@ -78,18 +78,18 @@ export async function timeScrolling() {
   });
 }
 
-/** Returns the median time from a click on `general` to the frame with its thread's row and the lines before that. */
+/** Returns the median time from a click on `general` to the frame with its thread and the lines before that. */
 export async function timeOpeningFoldedRoom(replies) {
   const times = [];
   while (times.length < 9) {
-    await page.locator(".thread-row", { hasText: `${replies} replies` }).waitFor();
+    await page.locator("#log .replies", { hasText: `${replies} replies` }).waitFor();
     await say("/join other");
-    await page.locator(".thread-row").waitFor({ state: "detached" });
+    await page.locator("#log .replies").waitFor({ state: "detached" });
     await page.waitForTimeout(1000);
     const time = await page.evaluate(async () => {
       const start = performance.now();
       document.querySelector("#rooms [data-id=general]").click();
-      while (!document.querySelector("#log .line + .thread-row")) await new Promise(requestAnimationFrame);
+      while (!document.querySelector("#log .line + .line .replies")) await new Promise(requestAnimationFrame);
       await new Promise((resolve) => setTimeout(resolve));
       return performance.now() - start;
     });

@@ -14,14 +14,13 @@ export async function rows() {
   );
 }
 
-export async function focusRowAtTop() {
-  // After a burst, the page draws its last screen first. The room has 80 texts, the thread's first line and its row.
+export async function scrollToThread() {
+  // After a burst, the page draws its last screen first. The room has 80 texts, and the thread's first line and reply.
   await page.locator("#log .line").nth(81).waitFor();
-  await threadRows().evaluate(async (row) => {
+  await page.locator("#log .line:has(.quote)").evaluate(async (row) => {
     const log = row.parentElement;
     const scrolled = new Promise((resolve) => log.addEventListener("scroll", resolve, { once: true }));
     log.scrollTop = row.offsetTop + 5;
-    row.querySelector("button").focus({ preventScroll: true });
     await scrolled;
   });
   return place();

@@ -123,7 +123,7 @@ export async function answerAndEditByKeys() {
   await typeText(" twice");
   await press("Enter");
   await reply("agreed twice (edited)").waitFor();
-  await see("#log .thread-row", "agreed twice");
+  await gone("#log .thread-row");
   await gone("#rooms .count");
 }
 

@@ -11,7 +11,7 @@ use distchat_tests::{
 use crate::{
     common::{ask_until, talk, texts},
     private::{run, wait_event},
-    tui::{SIZE, enter, sit, wait_gone},
+    tui::{SIZE, enter, sit, stop, wait_gone, wait_typed},
     web::Server,
 };
 
@@ -502,15 +502,16 @@ fn chat_asks_once_and_keeps_a_mark() {
     screen.key(Key::Enter);
     wait_gone(&screen, "Somebody new");
     screen.wait_text("1 person is waiting for your approval to join general: /here");
-    crate::tui::stop(&mut screen);
+    stop(&mut screen);
 
     let screen = sit(ann.launch().clone(), SIZE);
     screen.wait_text("1 person is waiting for your approval to join general");
     assert!(!texts(&eve.history()).contains(&"office secret?"));
     enter(&screen, "/here");
     screen.wait_text("trust everybody on this network in general");
-    screen.key(Key::Down);
-    screen.key(Key::Down);
+    for _ in ["new room", "let in", "trust everybody"] {
+        screen.key(Key::Down);
+    }
     screen.key(Key::Enter);
     eve.wait_text("office secret?");
     wait_gone(&screen, "your approval");
@@ -518,9 +519,8 @@ fn chat_asks_once_and_keeps_a_mark() {
 
 /// Answers the question about a stranger with its first answer, and waits for the new room.
 fn chat_in_a_new_room(terminal: &Terminal) {
-    let question = terminal.wait_text("Do you want to chat with them in a new room?");
-    assert!(!question.contains("undone"), "{question}");
-    assert!(!question.contains("192.168"), "{question}");
+    let question = terminal.wait_text("Down and Up choose");
+    assert!(question.contains("Somebody new is in a room called general"), "{question}");
     terminal.key(Key::Down);
     terminal.key(Key::Enter);
     wait_new_room(terminal);
@@ -580,6 +580,65 @@ fn two_laptops_that_give_the_safe_answer_meet_in_one_room() {
     assert_chat_without_history(&terminals[0], &terminals[1], classmate.launch());
 }
 
+/// Returns the answers of the open question, in their order.
+fn answers(terminal: &Terminal) -> Vec<String> {
+    let rows = terminal.wait_text("Down and Up choose").rows();
+    let commands = rows.iter().filter_map(|row| row.split_once("(/")?.1.split_once(')'));
+    commands.map(|(command, _)| command.to_owned()).collect()
+}
+
+#[test]
+#[ignore = "slow"]
+fn hotspot_has_one_dialog_keeps_the_hello_and_is_remembered() {
+    let Some(sites) = Sites::new(Ip::V4) else { return };
+    let (ann, eve) = sites.cafe();
+    drop(eve);
+    let laptop = ann.launch().clone();
+    let mut ann = sit(laptop.clone(), SIZE);
+    ann.type_text("hello");
+    let profile = sites.launch(STRANGER, "classmate");
+    let mut classmate = sit(profile.clone(), SIZE);
+    let unasked = answers(&ann);
+    assert_eq!(unasked.first().map(String::as_str), Some("here new"));
+
+    ann.key(Key::Escape);
+    ann.key(Key::Ctrl('u'));
+    wait_typed(&ann, "");
+    enter(&ann, "/here");
+    assert_eq!(answers(&ann), unasked);
+    enter(&ann, "hello");
+    ann.wait_text("your message is kept");
+    chat_in_a_new_room(&ann);
+    wait_typed(&ann, "hello");
+    ann.key(Key::Enter);
+    classmate.wait_text("F4 joins general-");
+    classmate.key(Key::F(4));
+    classmate.wait_text("│ hello");
+
+    stop(&mut ann);
+    stop(&mut classmate);
+    let [ann, classmate] = [laptop, profile].map(|launch| sit(launch, SIZE));
+    wait_new_room(&ann);
+    enter(&classmate, "back again");
+    ann.wait_text("│ back again");
+}
+
+#[test]
+#[ignore = "slow"]
+fn hello_that_nobody_has_received_is_offered_in_the_new_room() {
+    let Some(sites) = Sites::new(Ip::V4) else { return };
+    let (ann, eve) = sites.cafe();
+    drop(eve);
+    let ann = sit(ann.launch().clone(), SIZE);
+    enter(&ann, "anybody here?");
+    ann.wait("the receipt", |screen| {
+        screen.rows().iter().any(|row| row.contains("anybody here?") && row.ends_with('○'))
+    });
+    let _classmate = sites.launch(STRANGER, "classmate").start();
+    chat_in_a_new_room(&ann);
+    wait_typed(&ann, "anybody here?");
+}
+
 #[test]
 #[ignore = "slow"]
 fn each_network_has_its_own_new_room() {
@@ -615,7 +674,6 @@ fn page_offers_to_admit_a_held_stranger() {
 
     page.wait_text("1 person is waiting for your approval to join general");
     page.click("Review");
-    page.click("let them read all of general…");
     page.wait_text("This cannot be undone");
     assert_eq!(page.violations(), serde_json::json!([]));
     page.click_containing("let in");

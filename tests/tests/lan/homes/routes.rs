@@ -59,3 +59,15 @@ fn home_stored_without_its_router_admits_no_stranger() {
     ann.restart();
     talk(&ann, &sites.launch(COLLEAGUE, "bob").start(), "members go on");
 }
+
+#[test]
+#[ignore = "slow"]
+fn subnet_proves_nothing_where_the_router_is_hidden() {
+    // Nobody has this address, so the laptop never learns its router's hardware address.
+    const HIDDEN_ROUTER: &str = "route add default via 192.168.1.250";
+    let Some(sites) = Sites::new(Ip::V4) else { return };
+    let mut ann = travel(&sites, HIDDEN_ROUTER, HIDDEN_ROUTER);
+    sites.go_with(OFFICE, HIDDEN_ROUTER);
+    ann.restart();
+    talk(&ann, &sites.launch(COLLEAGUE, "bob").start(), "members go on");
+}

@@ -1,4 +1,4 @@
-//! A thread as one row of the transcript.
+//! A thread in the transcript: the count under its first message, and a row for unread replies that concern the reader.
 
 use distchat_tests::{Browser, Machine, skip};
 use serde_json::json;
@@ -10,7 +10,7 @@ use crate::{
 
 #[test]
 #[ignore = "slow"]
-fn thread_is_one_row_that_follows_its_newest_reply_without_moving_the_reader() {
+fn thread_is_a_count_and_has_a_row_only_for_unread_mentions() {
     if !skip::browser_or_skip() {
         return;
     }
@@ -34,32 +34,31 @@ fn thread_is_one_row_that_follows_its_newest_reply_without_moving_the_reader() {
     for number in 2..=40 {
         reply(&format!("answer {number}"));
     }
-    ann.expect("fold.rows", json!([["40 replies to bob: <b>plan</b>", "bob: answer 40"]]));
-    ann.expect_count("#log .quote", 0);
-    ann.wait_hidden(".thread-row .symbol");
+    ann.wait_text_in("#log .replies", "40 replies");
+    ann.expect("fold.rows", json!([]));
+    // The first reply has been on the screen, and stays.
+    ann.expect_count("#log .quote", 1);
 
     say_forty("later");
     ann.wait_line("later 40");
-    let place = ann.run("fold.focusRowAtTop");
+    let place = ann.run("fold.scrollToThread");
     reply("@ann look");
     // The replies now fill more than a page of lines.
     for number in 42..=150 {
         reply(&format!("answer {number}"));
     }
-    ann.expect("fold.rows", json!([["150 replies to bob: <b>plan</b>", "1 new · bob: answer 150"]]));
+    ann.expect("fold.rows", json!([["150 replies to bob: <b>plan</b>", "110 new · bob: @ann look"]]));
     ann.expect_with("fold.hasKeptPlace", json!([place]), true);
-    ann.expect_count("#log .thread-row:last-child button:focus", 1);
+    ann.expect_count("#log .thread-row:last-child", 1);
+    ann.expect_count("#log .quote", 1);
     ann.wait_visible(".thread-row .symbol");
     assert_accessible(&mut ann);
 
     let mut cem = Browser::open_on_phone(&machine, &server.guest_url);
     join(&mut cem, "Cem");
-    cem.expect("fold.rows", json!([["150 replies to bob: <b>plan</b>", "bob: answer 150"]]));
-    cem.expect_count("#log .line", 82);
-    cem.run("fold.tapRow");
-    cem.wait_containing("#thread", "answer 150");
+    cem.expect_count("#log .line", 81);
+    cem.expect("fold.rows", json!([]));
 
-    cem.click("Close the panel");
     reply("@Cem your turn");
     reply("answer 152");
     let with_mention = json!([["152 replies to bob: <b>plan</b>", "1 new · bob: answer 152"]]);
@@ -68,7 +67,7 @@ fn thread_is_one_row_that_follows_its_newest_reply_without_moving_the_reader() {
     cem.expect("fold.rows", with_mention);
     cem.run("fold.tapRow");
     cem.wait_containing("#thread .found", "your turn");
-    cem.expect("fold.rows", json!([["152 replies to bob: <b>plan</b>", "bob: answer 152"]]));
+    cem.expect("fold.rows", json!([]));
     ask(bob.launch(), "delete", json!({"room": "general", "to": root}));
-    cem.expect("fold.rows", json!([["152 replies to a deleted message", "bob: answer 152"]]));
+    ann.expect("fold.rows", json!([["152 replies to a deleted message", "112 new · bob: @ann look"]]));
 }

@@ -5,4 +5,5 @@ mod link;
 mod look;
 mod panel;
 mod react;
+mod targets;
 mod words;

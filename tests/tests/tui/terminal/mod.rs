@@ -1,6 +1,8 @@
 //! The program on a terminal. What is typed and said is on the screen, nothing that is said affects the terminal, and
 //! the terminal is restored. The layout of the screen is not tested here.
 
+mod keyboards;
+
 use std::fs::File;
 
 use distchat_tests::{
