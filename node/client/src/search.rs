@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use distchat_node::{AuthorId, Found, GUEST_MARK, Key, Member, Page, Query, RoomName, SearchError};
+use distchat_node::{AuthorId, Found, GUEST_MARK, Key, Member, Page, Query, RoomName, SearchError, TaggedName};
 
 use super::rpc::{Client, Problem, Room};
 use super::team::lookup;
@@ -229,11 +229,12 @@ fn foreign_filter(text: &str, results: &Results) -> Option<String> {
     Some(format!("{name}: is an unknown filter; there are in:, from:, since: and until:"))
 }
 
-/// Whether this is the member's current name, without a guest's mark, or the start of their key.
+/// Whether this is the member's current name, without a guest's mark or with a tag, or the start of their key.
 fn is_called(member: &Member, who: &str) -> bool {
     let who = who.to_lowercase();
     member.nick.trim_end_matches(GUEST_MARK).to_lowercase() == who.trim_end_matches(GUEST_MARK)
         || (who.len() >= MIN_KEY_DIGITS && member.author.to_string().starts_with(&who))
+        || TaggedName::parse(&who).is_some_and(|name| name.means(member.author, &member.nick))
 }
 
 fn query(text: &str) -> Result<Query, String> {

@@ -266,6 +266,13 @@ pub(crate) fn look_up(
     let who = without_prefix(who);
     let nick = Alias::of_nick(who);
     let alias = nick.as_ref().map(Alias::name).or_else(|| RoomName::direct(who).ok());
+    let mut tagged = people.tagged(who);
+    if !tagged.is_empty() {
+        // A contact request may have bound this very text to somebody else.
+        let bound = alias.as_ref().and_then(|alias| bound_contact(&account.rooms, alias));
+        tagged.extend(bound.map(|partner| partner.author));
+        return only_match(who, tagged).map(found);
+    }
     if let Some(alias) = &alias {
         if let Some(partner) = bound_contact(&account.rooms, alias) {
             return Ok(FoundPerson { is_notes: partner.author == account.me, ..found(partner.author) });
@@ -282,10 +289,6 @@ pub(crate) fn look_up(
         let digits = who.to_ascii_lowercase();
         let matching = known.filter(|author| author.to_string().starts_with(&digits)).collect();
         return only_match(who, matching).map(found);
-    }
-    let tagged = people.tagged(who);
-    if !tagged.is_empty() {
-        return only_match(who, tagged).map(found);
     }
     let nick = nick.ok_or_else(|| unknown(who))?;
     let called_in_rooms = people.called_in_rooms(&nick);

@@ -76,16 +76,11 @@ impl PublicRoom {
         !only_shares_subnet && self.homes.iter().any(|home| home.matches(network))
     }
 
-    /// Like [`Self::add_home`], for a network that this host is on.
-    pub(crate) fn add_surveyed_home(&mut self, network: &NetworkId) {
+    /// Makes a network a home, or adds its subnets to the home that it is.
+    pub(crate) fn add_home(&mut self, network: &NetworkId) {
         if network.gateway.is_none() && !self.is_home(network) {
             remember(&mut self.without_gateway, network.clone(), MAX_NETWORKS);
         }
-        self.add_home(network);
-    }
-
-    /// Makes a network a home, or adds its subnets to the home that it is.
-    fn add_home(&mut self, network: &NetworkId) {
         self.stage = Stage::Settled;
         match self.homes.iter_mut().find(|home| home.matches(network)) {
             Some(home) if home.subnets.len() < MAX_SUBNETS => home.subnets.extend(network.subnets.iter().cloned()),

@@ -88,11 +88,20 @@ impl People {
         self.authors_where(|sighting| Alias::of_nick(&sighting.nick).as_ref() == Some(alias))
     }
 
-    /// Returns the authors whom a name with a tag means, such as `ana#7f3a`.
+    /// Returns the authors whom a name with a tag may mean, such as `ana#7f3a`. If it means anybody, then also whoever has
+    /// chosen that very text as their nick, so that neither can pass for the other.
     pub(super) fn tagged(&self, typed: &str) -> BTreeSet<AuthorId> {
         let Some(name) = TaggedName::parse(typed) else { return BTreeSet::new() };
-        let is_meant = |author: &AuthorId| self.of(*author).any(|sighting| name.means(*author, &sighting.nick));
-        self.authors().filter(is_meant).collect()
+        // Any stranger can begin a conversation, with a key that was made to have these few digits.
+        let counts = |sighting: &&Sighting| !sighting.in_conversation || !name.has_few_digits();
+        let is_meant = |author: &AuthorId| self.of(*author).filter(counts).any(|seen| name.means(*author, &seen.nick));
+        let mut authors: BTreeSet<AuthorId> = self.authors().filter(is_meant).collect();
+        if let Some(alias) = Alias::of_nick(typed)
+            && !authors.is_empty()
+        {
+            authors.extend(self.called_in_rooms(&alias));
+        }
+        authors
     }
 
     pub(super) fn called_in_rooms(&self, alias: &Alias) -> BTreeSet<AuthorId> {

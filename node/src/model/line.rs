@@ -16,8 +16,8 @@ use super::{
 /// A text, an action or a file, with everything that later messages have added to it. Names and texts are raw: the
 /// program that displays them must escape them.
 ///
-/// The fields from `mentions` on depend on the rest of the room, and hold for the moment of reading. No [`Change`] reports them, so
-/// `==` leaves them out.
+/// The fields from `mentions` on depend on the rest of the room, and hold for the moment of reading. A [`Change`] need not report them,
+/// so `==` leaves them out.
 #[derive(Clone, Debug, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Line {

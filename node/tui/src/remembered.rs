@@ -1,11 +1,11 @@
-//! What the chat keeps for its next run, which is called its *memory*: the current room, each room's draft and selection,
-//! and the input history. Secrets are left out, and so is what was typed in a room that forgets.
+//! What the chat keeps for its next run, which is called its *memory*: the current room, each room's draft with its thread and
+//! selection, and the input history. Secrets are left out, and so is what was typed in a room that forgets.
 
 use std::collections::BTreeSet;
 
 use distchat_client::memory::Memory;
 use distchat_client::slash::has_secret;
-use distchat_node::{ProfileState, RoomName};
+use distchat_node::{Key, ProfileState, RoomName};
 
 use super::input::Input;
 use super::room::RoomView;
@@ -38,6 +38,7 @@ impl Remembered {
         let kept = self.memory.rooms.entry(room.name.as_str().to_owned()).or_default();
         kept.draft.clone_from(&room.draft);
         kept.selected = room.selected;
+        kept.thread = room.thread.as_ref().map(|thread| thread.key);
     }
 
     /// Gives a room its draft and selection back.
@@ -49,6 +50,11 @@ impl Remembered {
                 room.targets.lose();
             }
         }
+    }
+
+    /// Returns the thread that a room's draft answers.
+    pub(super) fn thread_of_draft(&self, room: &RoomName) -> Option<Key> {
+        self.memory.rooms.get(room.as_str()).filter(|kept| !kept.draft.is_empty())?.thread
     }
 
     pub(super) fn drafts_mut(&mut self) -> impl Iterator<Item = &mut String> {

@@ -33,6 +33,8 @@ pub(super) struct Aim {
     /// For the status bar.
     pub(super) verb: &'static str,
     pub(super) fits: fn(&Line) -> bool,
+    /// Without its text. `None` for a command that posts nothing.
+    pub(super) post: Option<Post>,
 }
 
 impl Aim {
@@ -48,10 +50,12 @@ impl Aim {
             "/delete" => ("deletes", Post::Retraction { to }),
             "/pin" => ("pins", Post::Pin { to, pinned: true }),
             "/unpin" => ("unpins", Post::Pin { to, pinned: false }),
-            "/get" if words.next().is_none() => return Some(Self { verb: "saves", fits: is_file_of_others }),
+            "/get" if words.next().is_none() => {
+                return Some(Self { verb: "saves", fits: is_file_of_others, post: None });
+            }
             _ => return None,
         };
-        Some(Self { verb, fits: DefaultTarget::of(&post).fits })
+        Some(Self { verb, fits: DefaultTarget::of(&post).fits, post: Some(post) })
     }
 }
 

@@ -63,8 +63,8 @@ export class Chat {
   #transcript = null;
   /** @type {Member[] | null} Those of the current room, once they are known. */
   #members = null;
-  /** @type {string | null} The key of the last line that was sent to the current room. */
-  #lastPosted = null;
+  /** The key of the last line that was sent to the current room. */
+  #lastPosted = "";
 
   /** @param {State} state */
   constructor(state) {
@@ -175,8 +175,8 @@ export class Chat {
   #candidates() {
     const lines = this.#transcript?.newest;
     if (!lines) return null;
-    const isPostedShown = !this.#lastPosted || lines.some(({ key }) => key === this.#lastPosted);
-    return { lines, lacksOwn: !this.#outbox.isEmpty || !isPostedShown };
+    const hasLastPosted = this.#transcript?.reaches(this.#lastPosted);
+    return { lines, lacksOwn: !this.#outbox.isEmpty || !hasLastPosted };
   }
 
   #readToEnd() {
@@ -210,7 +210,7 @@ export class Chat {
     if (room !== this.room) {
       void position?.then(() => this.positions.marked.delete(room));
       this.#clearMembers();
-      this.#lastPosted = null;
+      this.#lastPosted = "";
     }
     const previous = this.room;
     this.room = room;

@@ -123,7 +123,8 @@ fn busy_thread_is_one_card_and_can_be_muted() {
     wait_texts(&ann, &["┃ @ann look", "inbox 1"]);
 
     click(&ann, "↳ 40 replies");
-    wait_texts(&ann, &["─ new ─", "dish001", "Alt-M mutes"]);
+    // The replies that were on the screen in the room are read.
+    wait_texts(&ann, &["─ new ─", "dish020", "Alt-M mutes"]);
     enter(&ann, "enough");
     bob.wait_text("enough");
     wait_inbox_read(&ann);

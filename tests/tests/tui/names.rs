@@ -25,6 +25,10 @@ fn authors_with_the_same_nick_are_told_apart_by_key() {
         let name = format!("ana#{} │ {text}", &author[..4]);
         ann.wait_text(&name);
     }
+    crate::common::eventually("the search finds one of them", || {
+        let found = bob.ask(&format!("/search from:ana#{} am", &bob.author()[..4]), "found").to_string();
+        found.contains("no, I am") && !found.contains("I am ana")
+    });
 }
 
 #[test]
@@ -56,4 +60,19 @@ fn user_without_a_nick_is_told_how_to_set_one() {
     enter(&ann, "who am I?");
     let line = format!("{code} │ who am I?");
     ann.wait("her line under the code, and no hint", |screen| screen.contains(&line) && !screen.contains("/nick"));
+}
+
+#[test]
+fn name_that_copies_a_tag_gets_no_direct_message() {
+    let machine = Machine::loopback();
+    let [ann, real, copy] = ["ann", "ana", "copy"].map(|name| machine.chat(name).options(["--memory"]).start());
+    let shown = format!("ana#{}", &real.author()[..4]);
+    copy.send(&format!("/nick {shown}"));
+    for (chat, text) in [(&real, "I am ana"), (&copy, "no, I am")] {
+        chat.say(text);
+        ann.wait_text(text);
+    }
+    crate::common::wait_complete(&ann);
+    let refusal = ann.ask(&format!("/msg {shown} a secret"), "error");
+    assert!(refusal["code"].as_str().unwrap().contains("ambiguous"), "{refusal}");
 }

@@ -296,6 +296,11 @@ fn chat_names_the_joined_rooms_that_are_not_open() {
     stop(&mut ann);
     let ann = sit(machine.chat("ann").room("general"), SIZE);
     ann.wait_text("not open, so you miss their messages: rust; type /join rust");
+    ann.key(Key::Ctrl('k'));
+    ann.type_text("rust");
+    ann.wait_text("rust (not open)");
+    ann.key(Key::Enter);
+    wait_room(&ann, "rust");
 }
 
 #[test]

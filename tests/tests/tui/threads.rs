@@ -2,7 +2,7 @@
 
 use distchat_tests::{Chat, Key, Machine, PATIENCE, Terminal, is_message};
 
-use super::{SIZE, enter, sit, stop, wait_company, wait_gone, wait_texts};
+use super::{SIZE, enter, sit, stop, wait_company, wait_gone, wait_texts, wait_typed};
 use crate::common::eventually;
 
 /// Cy has asked a question, which Bob's `/reply` answers.
@@ -69,4 +69,25 @@ fn action_and_file_stay_in_the_thread() {
     enter(&ann, "/delete");
     wait_gone(&dee, "[file]");
     eventually("both messages are deleted", || bob.history().iter().all(|message| !message.text.contains("menu.txt")));
+}
+
+#[test]
+fn draft_of_a_reply_returns_to_its_thread_after_a_restart() {
+    let machine = Machine::loopback();
+    let (mut ann, bob, _cy) = question(&machine);
+    bob.send("/reply where?");
+    ann.wait_text("where?");
+    ann.key(Key::Alt('t'));
+    ann.type_text("at noon");
+    wait_typed(&ann, "at noon");
+    stop(&mut ann);
+
+    let ann = sit(machine.chat("ann"), SIZE);
+    wait_texts(&ann, &["← thread", "where?", "› at noon"]);
+    ann.key(Key::Enter);
+    let reply = bob.wait_for("the reply", PATIENCE, |event| is_message(event, "at noon"));
+    assert!(reply["reply_to"].is_string(), "{reply}");
+    ann.type_text("or later");
+    ann.key(Key::Escape);
+    ann.wait_text("Enter now sends this to the room");
 }

@@ -197,6 +197,8 @@ pub(super) async fn list_all(run: &mut Run) -> Result<(), Problem> {
     let mut rows = Vec::new();
     for stored in node.stored_rooms().await? {
         rows.push(match open.get(&stored.name) {
+            // Peers do not announce their conversations.
+            Some(open) if stored.name.is_conversation() => open.clone(),
             // The next loop counts the peers, whether or not the room is open.
             Some(open) => Row { peers: 0, ..open.clone() },
             None => Row { room: Some(stored.name), messages: stored.messages, ..not_open.clone() },

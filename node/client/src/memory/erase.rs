@@ -5,9 +5,27 @@ use std::path::PathBuf;
 
 use super::Memory;
 use crate::emoji;
+use crate::slash::Slash;
 
 /// Whether typing this line writes this text: by itself, or after a command.
 pub fn has_written(line: &str, text: &str) -> bool {
+    typed_parts(line, text).into_iter().any(|part| ends_in(line, part))
+}
+
+/// Returns what the line may have had of the text. In a thread, `/me` and `/share` post more than was typed.
+fn typed_parts<'a>(line: &str, text: &'a str) -> Vec<&'a str> {
+    let mut parts = vec![text];
+    let command = line.split_whitespace().next().and_then(Slash::named);
+    match command.map(Slash::name) {
+        Some("/me") => parts.extend(text.strip_prefix('_').and_then(|action| action.strip_suffix('_'))),
+        // The file's name comes before the caption, and may have a colon, too.
+        Some("/share") => parts.extend(text.match_indices(": ").filter_map(|(at, colon)| text.get(at + colon.len()..))),
+        _ => {}
+    }
+    parts
+}
+
+fn ends_in(line: &str, text: &str) -> bool {
     let text = text.trim();
     // What stands before the text is a command such as `/me `, or the first slash of `//`.
     let is_command = |start: &str| start.starts_with('/') && start.ends_with(|c: char| c == '/' || c.is_whitespace());
@@ -58,5 +76,12 @@ mod tests {
         for line in ["not ok", "ok then", "/me took", ""] {
             assert!(!has_written(line, "ok") && !has_written(line, ""), "{line}");
         }
+    }
+
+    #[test]
+    fn action_and_caption_in_a_thread_are_recognised() {
+        assert!(has_written("/me knows hunter2", &crate::slash::action_as_text("knows hunter2")));
+        assert!(has_written("/share a.txt key: hunter2", "shared a.txt: key: hunter2"));
+        assert!(!has_written("hunter2", "shared a.txt: hunter2"));
     }
 }

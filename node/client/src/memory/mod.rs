@@ -85,6 +85,9 @@ pub struct RoomMemory {
     pub draft: String,
     /// The selected message, which the text may answer.
     pub selected: Option<Key>,
+    /// The thread in which the text was being typed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub thread: Option<Key>,
     /// Fields that earlier releases write. They are preserved for those releases, and for the node, which imports them.
     #[serde(flatten)]
     released: BTreeMap<String, ciborium::Value>,
@@ -180,6 +183,9 @@ impl Memory {
                 }
                 if room.selected != before.selected {
                     room_in_file.selected = room.selected;
+                }
+                if room.thread != before.thread {
+                    room_in_file.thread = room.thread;
                 }
             }
         }

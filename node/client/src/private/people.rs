@@ -83,7 +83,7 @@ async fn with_key_for_conversation(node: &Client, who: &str) -> String {
     who.to_owned()
 }
 
-/// Returns the people whose key begins with these digits or this name's tag, or else those with this name.
+/// Returns the people whose key begins with these digits, or else those with this name, which may have a tag.
 fn matching<'a>(people: impl Iterator<Item = (AuthorId, Option<&'a str>)>, who: &str) -> Vec<AuthorId> {
     let digits = bare(who).to_ascii_lowercase();
     let tagged = TaggedName::parse(bare(who));
@@ -92,9 +92,9 @@ fn matching<'a>(people: impl Iterator<Item = (AuthorId, Option<&'a str>)>, who: 
     for (author, nick) in people {
         let has_digits = is_key(&digits) && author.to_string().starts_with(&digits);
         let has_tag = tagged.as_ref().is_some_and(|name| name.means(author, nick.unwrap_or_default()));
-        if has_digits || has_tag {
+        if has_digits {
             by_key.insert(author);
-        } else if goes_by(nick, who) {
+        } else if has_tag || goes_by(nick, who) {
             by_name.insert(author);
         }
     }

@@ -179,7 +179,7 @@ fn merge_warning(room: &RoomName) -> String {
     )
 }
 
-/// This is also the question of `/here`. It opens by itself, so its first answer shares nothing.
+/// This is also the question of `/here`. It opens by itself only if it has a first answer that shares nothing.
 fn of_held(room: &RoomName, peers: &[HeldPeer]) -> Alert {
     let mut names: Vec<String> = peers.iter().take(MAX_NAMED).map(who).collect();
     if peers.len() > MAX_NAMED {
@@ -206,7 +206,7 @@ fn of_held(room: &RoomName, peers: &[HeldPeer]) -> Alert {
     }
     let count = if peers.len() == 1 { "1 person is".to_owned() } else { format!("{} people are", peers.len()) };
     let summary = format!("{count} waiting for your approval to join {room}");
-    let is_new = peers.iter().any(|peer| peer.is_new);
+    let is_new = is_any_here(peers) && peers.iter().any(|peer| peer.is_new);
     Alert { title: HELD, room: Some(room.clone()), summary, text, hint: "/here", answers, is_new }
 }
 

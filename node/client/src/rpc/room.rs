@@ -91,7 +91,13 @@ impl Room {
         // A room that cannot be read refuses the post, too, with its own error.
         let lines = self.lines(Page::These(vec![key])).await.unwrap_or_default();
         let Some(line) = lines.into_iter().find(|line| line.own) else { return Ok(()) };
-        erase(directory, vec![line.body.text().to_owned()]).await
+        let mut texts = vec![line.body.text().to_owned()];
+        // The caption of a file in a thread is in its reply.
+        if let Some(reply) = line.attached_to {
+            let replies = self.lines(Page::These(vec![reply])).await.unwrap_or_default();
+            texts.extend(replies.iter().map(|reply| reply.body.text().to_owned()));
+        }
+        erase(directory, texts).await
     }
 
     /// Reads any number of lines.

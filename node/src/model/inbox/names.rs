@@ -110,8 +110,14 @@ impl Names {
         for (nick, namesakes) in &self.whole {
             authors.extend(namesakes.iter().filter(|author| tagged.means(**author, nick)));
         }
+        if authors.is_empty() {
+            return None;
+        }
+        // Somebody may have chosen that very text as their name.
+        let literal = self.longest_mention(text).filter(|mention| mention.text.len() >= typed.len());
+        authors.extend(literal.into_iter().flat_map(|mention| mention.authors));
         authors.truncate(MAX_NAMESAKES);
-        (!authors.is_empty()).then_some(Mention { text: typed, authors })
+        Some(Mention { text: typed, authors })
     }
 
     /// Returns the longest mention with which a text begins.

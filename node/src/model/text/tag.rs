@@ -8,6 +8,8 @@ use super::fold;
 
 /// How many digits a tag has.
 const DIGITS: RangeInclusive<usize> = 4..=64;
+/// From how many digits on a tag is as good as the start of a key that is typed alone.
+const MANY_DIGITS: usize = 8;
 
 /// A name with a tag, as a chat shows it and a user types it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -22,11 +24,15 @@ impl TaggedName {
     pub fn parse(typed: &str) -> Option<Self> {
         let (name, digits) = typed.rsplit_once(['#', '·'])?;
         let is_tag = DIGITS.contains(&digits.len()) && digits.bytes().all(|byte| byte.is_ascii_hexdigit());
-        if !is_tag {
+        let name = name.trim_start_matches('≈').trim_end_matches(['…', '.']);
+        if !is_tag || name.is_empty() {
             return None;
         }
-        let name = name.trim_start_matches('≈').trim_end_matches(['…', '.']);
         Some(Self { name_start: comparable(name), digits: digits.to_ascii_lowercase() })
+    }
+
+    pub(crate) fn has_few_digits(&self) -> bool {
+        self.digits.len() < MANY_DIGITS
     }
 
     /// Whether this is the author, who has that nick.
@@ -52,7 +58,7 @@ mod tests {
             assert!(means(typed, author), "{typed}");
             assert!(!means(typed, AuthorId([0xbf; 32])), "{typed}");
         }
-        for typed in ["Stu Dent", "stu#beb", "other#bebe", "stu#bebex"] {
+        for typed in ["Stu Dent", "stu#beb", "other#bebe", "stu#bebex", "#bebe"] {
             assert!(!means(typed, author), "{typed}");
         }
     }

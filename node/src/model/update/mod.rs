@@ -149,7 +149,7 @@ pub enum Update {
         /// Of which room.
         room: RoomName,
     },
-    /// A peer has answered at an address that was given to [`crate::Node::remember`]. This comes once for each call.
+    /// A peer has answered at an address that was given to [`crate::Node::remember`]. This comes only at its first answer.
     Reached {
         /// The address, without a peer id.
         address: Multiaddr,

@@ -155,7 +155,7 @@ impl HomeNetworks {
     /// Makes a network a home, or adds its subnets to the home that it is.
     fn make_home(&self, topic: Topic, network: &NetworkId, survey: &Survey) {
         if !network.is_gateway_hidden {
-            self.edit_room(topic, |entry| entry.add_surveyed_home(network));
+            self.edit_room(topic, |entry| entry.add_home(network));
         } else if !self.room(&topic).is_home(network) {
             self.edit_room(topic, |entry| entry.stage = Stage::Settled);
             self.stays().begin(topic, network, survey, SystemTime::now());

@@ -396,7 +396,7 @@ mod tests {
         let without_gateway = network(None, "10.0.0.0/24");
         let hidden = NetworkId { is_gateway_hidden: true, ..without_gateway.clone() };
         let mut stored_now = crate::account::homes::PublicRoom::default();
-        stored_now.add_surveyed_home(&without_gateway);
+        stored_now.add_home(&without_gateway);
         assert!(stored_now.is_home(&without_gateway) && !stored_now.is_home(&hidden));
         let mut stored_before = crate::account::homes::PublicRoom::default();
         stored_before.homes.push(without_gateway);

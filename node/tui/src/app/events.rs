@@ -239,7 +239,7 @@ impl App {
         if message.future && !message.own {
             return room.hide_until_due(message);
         }
-        if message.is_by_user() {
+        if message.own {
             room.targets.own_line_arrived(&message, self.may_be_sharing);
         }
         let is_new_mention = room.add_line(&message, is_on_screen);

@@ -167,6 +167,10 @@ impl App {
                 }
             }
         }
+        for name in self.hints.closed_rooms.iter().filter(|name| matches_filter(name.as_str(), filter)) {
+            let text = format!("{} (not open)", visible(name.as_str()));
+            items.push(Item::plain(text, Choice::Run(Command::Join(name.clone()))));
+        }
         for contact in &self.node.contacts {
             let is_match = contact.standing == Standing::Accepted && matches_filter(contact.room.as_str(), filter);
             if is_match && !self.rooms.contains(&contact.room) {

@@ -124,7 +124,7 @@ impl App {
         if room.selected.is_some() {
             room.selected = None;
         } else if room.thread.is_some() {
-            self.move_reader(RoomView::close_thread);
+            self.leave_thread();
         } else {
             self.move_reader(RoomView::go_to_newest);
         }
@@ -347,7 +347,7 @@ impl App {
             Some(ClickTarget::Member(author)) => self.open_person(Some(author)),
             Some(ClickTarget::Inbox) => self.open_inbox(),
             Some(ClickTarget::Thread(key)) => self.open_thread(key),
-            Some(ClickTarget::CloseThread) => self.move_reader(RoomView::close_thread),
+            Some(ClickTarget::CloseThread) => self.leave_thread(),
             Some(ClickTarget::Answer(_) | ClickTarget::ListItem(_)) | None => {}
         }
     }

@@ -22,6 +22,7 @@ impl App {
                 self.hints.closed_rooms.retain(|closed| *closed != name);
                 let mut room = RoomView::new(name);
                 self.remembered.recall(&mut room);
+                room.thread = self.remembered.thread_of_draft(&room.name).map(|key| self.thread_view(&room.name, key));
                 room.apply_state(&self.node.state);
                 self.rooms.push(room);
             }
@@ -146,6 +147,10 @@ impl App {
             self.list_room(name.clone());
         }
         self.rooms.set_current(name.clone());
+        // The status bar counts the members, so they must not wait for the next tick.
+        if self.room().is_some_and(RoomView::is_open) {
+            self.request(IoRequest::Members(name.clone()));
+        }
         if let Some(room) = self.room_mut() {
             room.names_stale = true;
             room.reading_pause = None;

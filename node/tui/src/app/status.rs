@@ -165,6 +165,7 @@ fn relay_state(room: &RoomView) -> Option<RelayState> {
 /// Counts people, as the list of members does. The user is one of them, on however many computers.
 fn online(room: &RoomView) -> String {
     match room.names.members().iter().filter(|member| member.online).count() {
+        _ if room.names.members().is_empty() => "online".to_owned(),
         0 | 1 => "only you online".to_owned(),
         count => format!("{count} online"),
     }

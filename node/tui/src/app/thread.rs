@@ -7,6 +7,7 @@ use distchat_node::{Key, RoomName, Thread, ThreadLevel, ThreadStatus};
 use super::typed::NOTHING_SELECTED;
 use super::{App, IoRequest};
 use crate::marks::Mark;
+use crate::room::RoomView;
 use crate::thread_view::ThreadView;
 use crate::transcript::{Load, Loaded, is_in_thread};
 
@@ -41,11 +42,23 @@ impl App {
 
     /// Opens the thread of any of its lines: at the first unread reply, or else at the end.
     pub(super) fn open_thread(&mut self, key: Key) {
-        let is_read_by_thread = self.rooms.current_name().is_some_and(|room| self.reads_by_thread(room));
-        let has_marks = is_read_by_thread && self.node.capabilities.thread_marks;
+        let view = self.rooms.current_name().map(|room| self.thread_view(room, key));
         if let Some(room) = self.room_mut() {
-            room.thread = Some(ThreadView::new(key, has_marks));
+            room.thread = view;
             room.selected = None;
+        }
+    }
+
+    pub(super) fn thread_view(&self, room: &RoomName, key: Key) -> ThreadView {
+        let has_marks = self.reads_by_thread(room) && self.node.capabilities.thread_marks;
+        ThreadView::new(key, has_marks)
+    }
+
+    /// Returns to the room. What the user has typed is no longer a reply, so they are told.
+    pub(super) fn leave_thread(&mut self) {
+        self.move_reader(RoomView::close_thread);
+        if !self.input.editor.is_empty() {
+            self.notice("you have left the thread, so Enter now sends this to the room");
         }
     }
 

@@ -23,8 +23,8 @@ const MAX_ANSWER_BYTES: usize = 40;
 const ESCAPE_TIMEOUT: Duration = Duration::from_millis(100);
 /// A sequence or a paste that pauses for this long has lost its end.
 const SEQUENCE_TIMEOUT: Duration = Duration::from_secs(1);
-/// No key types more bytes, apart from sequences.
-const MAX_CHARACTER_BYTES: usize = 4;
+/// For how long the rest of such a paste may still come.
+const RESUMPTION_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Decodes bytes that arrive in pieces.
 #[derive(Debug, Default)]
@@ -50,7 +50,8 @@ impl Decoder {
             self.end_paste();
         }
         // The line breaks in the rest of a slow paste must not send anything.
-        let is_burst = bytes.len() > MAX_CHARACTER_BYTES && !bytes.starts_with(&[ESCAPE]);
+        let has_several_characters = String::from_utf8_lossy(bytes).chars().count() > 1;
+        let is_burst = has_several_characters && !bytes.starts_with(&[ESCAPE]);
         let may_resume_paste = std::mem::take(&mut self.may_resume_paste);
         if may_resume_paste && is_burst {
             self.pending = PASTE_START.to_vec();
@@ -64,13 +65,15 @@ impl Decoder {
         match &self.pending[..] {
             [ESCAPE] => Some(ESCAPE_TIMEOUT),
             [ESCAPE, b'[' | b'O', ..] => Some(SEQUENCE_TIMEOUT),
-            _ => None,
+            _ => self.may_resume_paste.then_some(RESUMPTION_TIMEOUT),
         }
     }
 
     /// Returns what the pending bytes mean if nothing follows them.
     pub(super) fn give_up(&mut self) -> Vec<TerminalInput> {
-        if self.pending.starts_with(PASTE_START) {
+        if self.may_resume_paste {
+            self.may_resume_paste = false;
+        } else if self.pending.starts_with(PASTE_START) {
             self.end_paste();
             self.may_resume_paste = true;
         } else if self.pending == [ESCAPE] {
@@ -337,6 +340,7 @@ mod tests {
         let slow = decoded(&[b"\x1b[200~one", PAUSE, b"\rtwo\r\x1b[201~", b"!"]);
         assert_eq!(slow, r#"[Event(Paste("one"))][Event(Paste("\rtwo\r"))]!"#);
         assert_eq!(decoded(&[b"\x1b[200~one", PAUSE, b"\x1b[201~a"]), r#"[Event(Paste("one"))]a"#);
+        assert_eq!(decoded(&[b"\x1b[200~one", PAUSE, PAUSE, b"ok\r"]), r#"[Event(Paste("one"))]ok[Enter]"#);
     }
 
     #[test]

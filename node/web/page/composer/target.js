@@ -58,8 +58,14 @@ export class Target {
    * @param {string} text
    */
   check(text) {
-    if (this.#fixed || !aimOf(text)) return true;
+    const aim = aimOf(text);
+    const meansUnsent = !!aim?.mayBeOwn && !!this.#fixed?.lacksOwn;
+    if (!aim || meansUnsent || this.lineFor(text)) return true;
+    // A message that fits may have come since.
+    this.#fixed = null;
     this.typed(text);
+    const isLeftToProgram = !!this.#fixed && !this.lineFor(text);
+    if (isLeftToProgram) return true;
     const advice = this.#fixed ? "Check which message this is about, and send it again." : "Go to the newest messages.";
     errorToast(`Nothing was sent. ${advice}`);
     return false;

@@ -9,27 +9,18 @@ import { isFor } from "./line.js";
 /** @import { InboxCard, Line } from "../types.js" */
 /** @import { Reader } from "./line.js" */
 /** @import { Row } from "./viewport.js" */
-/** @typedef {Pick<InboxCard, "thread" | "unread"> & {mention?: Line | null}} UnreadReplies */
+/** @typedef {Pick<InboxCard, "thread" | "unread"> & Partial<InboxCard>} UnreadReplies */
 
 /** More of a text never fits into the row. */
 const EXCERPT = /^.{0,160}/u;
+/** How many replies outside of the window are remembered as shown. */
+const MAX_SHOWN = 100;
 
 /**
  * Identifies a line's row. A thread keeps its row when a reply arrives.
  * @type {(line: Line) => string}
  */
 export const rowId = (line) => (line.folded ? `thread ${line.thread}` : line.key);
-
-/**
- * Leaves out the replies for which a newer one stands. The lines must be sorted. What was a message `before` stays one.
- * @type {(loaded: Line[], before: Line[]) => Line[]}
- */
-export function foldThreads(loaded, before) {
-  const shown = new Set(before.filter((line) => !line.folded).map((line) => line.key));
-  const lines = loaded.map((line) => (line.folded && shown.has(line.key) ? { ...line, folded: false } : line));
-  const newest = new Map(lines.filter((line) => line.folded).map((line) => [line.thread, line.key]));
-  return lines.filter((line) => shown.has(line.key) || line.key >= (newest.get(line.thread) ?? ""));
-}
 
 /** @type {(line: Line | undefined) => (Node | string)[]} */
 function excerptOf(line) {
@@ -49,10 +40,31 @@ export class ThreadRows {
   #roots = new Map();
   /** @type {Map<string | null, UnreadReplies>} The unread replies that concern the reader, by the thread's first line. */
   #unread = new Map();
+  /** @type {Set<string>} The replies that were messages here, and stay so when their thread folds. */
+  #shown = new Set();
 
   /** @param {Reader} reader */
   constructor(reader) {
     this.#reader = reader;
+  }
+
+  /**
+   * Leaves out the replies for which a newer one stands. The lines must be sorted.
+   * @type {(loaded: Line[]) => Line[]}
+   */
+  fold(loaded) {
+    const lines = loaded.map((line) => (line.folded && this.#shown.has(line.key) ? { ...line, folded: false } : line));
+    const whole = lines.filter((line) => line.thread && !line.folded).map((line) => line.key);
+    const earlier = [...this.#shown].filter((key) => !whole.includes(key)).slice(-MAX_SHOWN);
+    this.#shown = new Set([...earlier, ...whole]);
+    const newest = new Map(lines.filter((line) => line.folded).map((line) => [line.thread, line.key]));
+    return lines.filter((line) => !line.folded || line.key === newest.get(line.thread));
+  }
+
+  /** @type {(loaded: Line[]) => string[]} */
+  shownRepliesBesides(loaded) {
+    const keys = new Set(loaded.map((line) => line.key));
+    return [...this.#shown].filter((key) => !keys.has(key));
   }
 
   /** @param {Line[]} lines Any that were loaded or pushed. */
@@ -88,7 +100,9 @@ export class ThreadRows {
   draw(newest, known) {
     const thread = newest.thread ?? "";
     const root = this.#roots.get(thread);
-    const { unread = 0, mention } = this.#unread.get(thread) ?? {};
+    const card = this.#unread.get(thread);
+    const unread = card?.unread ?? 0;
+    const mention = card?.has_mention ? (card.mention ?? card.line) : undefined;
     const json = JSON.stringify([newest, root, unread, mention]);
     if (known?.json === json) return known;
 

@@ -12,7 +12,7 @@ import { isGroup, roomLabel, roomTitle } from "../words.js";
 import { Folding, mayBeLong } from "./folding.js";
 import { isFor, lateness, renderLine } from "./line.js";
 import { Selection } from "./selection.js";
-import { ThreadRows, foldThreads, rowId } from "./thread-row.js";
+import { ThreadRows, rowId } from "./thread-row.js";
 import { Viewport } from "./viewport.js";
 
 /** @import { Line, Position } from "../types.js" */
@@ -131,6 +131,14 @@ export class Transcript {
   /** The newest messages that the room shows. Null if the reader is so far away that they are not loaded. */
   get newest() {
     return this.#hasEnd ? this.#rows.map((row) => row.line).filter((line) => !line.folded) : null;
+  }
+
+  /**
+   * Whether the window has caught up with this key.
+   * @param {string} key
+   */
+  reaches(key) {
+    return (this.#lines.at(-1)?.key ?? "") >= key;
   }
 
   /** The key of the first row on the screen. */
@@ -298,24 +306,20 @@ export class Transcript {
     return NEXT_LOAD_MS;
   }
 
-  /** @param {{before?: string, after?: string}} place */
-  async #load(place) {
-    const page = await call("folded-lines", { room: this.#reader.room, ...place });
-    this.#threads.noteRoots(page.roots);
-    return page;
-  }
-
   /**
-   * Adds the replies that are shown here, and that a load has left out since their thread has grown.
-   * @type {(loaded: LineRange) => Promise<Line[]>}
+   * Loads a page, with the replies that were shown here before their thread was folded.
+   * @param {{before?: string, after?: string}} place
    */
-  async #withShownReplies(loaded) {
-    const loadedKeys = new Set(loaded.lines.map((line) => line.key));
-    const shown = this.#lines.filter((line) => line.thread && !line.folded && !loadedKeys.has(line.key));
-    const keys = shown.map((line) => line.key).filter((key) => covers(loaded, key));
-    if (keys.length === 0) return loaded.lines;
-    const replies = await call("refresh", { room: this.#reader.room, keys });
-    return [...loaded.lines, ...replies].sort(byKey);
+  async #load({ before, after }) {
+    const { room } = this.#reader;
+    const { lines, roots, more } = await call("folded-lines", { room, before, after });
+    this.#threads.noteRoots(roots);
+    const range = after ? { lines, hasStart: true, hasEnd: !more } : { lines, hasStart: !more, hasEnd: true };
+    const isOnPage = (/** @type {string} */ key) =>
+      covers(range, key) && key > (after ?? "") && (!before || key < before);
+    const keys = this.#threads.shownRepliesBesides(lines).filter(isOnPage);
+    const replies = keys.length ? await call("refresh", { room, keys }) : [];
+    return { lines: [...lines, ...replies].sort(byKey), more };
   }
 
   /** @returns {LoadTarget} */
@@ -343,8 +347,6 @@ export class Transcript {
     this.#isStale = false;
     const older = await this.#load({ before: around || undefined });
     const newer = around ? await this.#load({ after: older.lines.at(-1)?.key ?? FIRST_KEY }) : null;
-    const loaded = { lines: [...older.lines, ...(newer?.lines ?? [])], hasStart: !older.more, hasEnd: !newer?.more };
-    const lines = await this.#withShownReplies(loaded);
     // The target is cleared only below, so that a failed load is repeated, and a jump during the load is not lost.
     const hasNewTarget = this.#target !== target && this.#target !== null;
     if (hasNewTarget) {
@@ -353,9 +355,10 @@ export class Transcript {
     }
 
     this.#target = null;
-    this.#hasStart = loaded.hasStart;
-    this.#hasEnd = loaded.hasEnd;
+    this.#hasStart = !older.more;
+    this.#hasEnd = !newer?.more;
     if (target) this.#viewport.isFollowing = !wanted;
+    const lines = [...older.lines, ...(newer?.lines ?? [])];
     // For a reader who is away, only what arrives after this load stops the screen.
     const goesToNewest = target && !around;
     if (goesToNewest && !this.#isWatched()) this.#read = lines.at(-1)?.key ?? this.#read;
@@ -401,7 +404,7 @@ export class Transcript {
    */
   #show(loaded, { stopsAtUnread = false } = {}) {
     if (this.#closed.signal.aborted) return;
-    const lines = foldThreads(loaded, this.#lines);
+    const lines = this.#threads.fold(loaded);
     this.#threads.keepRootsOf(lines);
     const viewport = this.#viewport;
     // In a busy room, this may come before the event that reports the reader's scrolling.

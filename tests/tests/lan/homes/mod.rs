@@ -583,8 +583,9 @@ fn two_laptops_that_give_the_safe_answer_meet_in_one_room() {
 /// Returns the answers of the open question, in their order.
 fn answers(terminal: &Terminal) -> Vec<String> {
     let rows = terminal.wait_text("Down and Up choose").rows();
-    let commands = rows.iter().filter_map(|row| row.split_once("(/")?.1.split_once(')'));
-    commands.map(|(command, _)| command.to_owned()).collect()
+    let after_cancel = rows.iter().skip_while(|row| !row.contains("› cancel")).skip(1);
+    let labels = after_cancel.map(|row| row.trim_matches([' ', '│']).to_owned());
+    labels.take_while(|label| !label.is_empty()).collect()
 }
 
 #[test]
@@ -599,7 +600,7 @@ fn hotspot_has_one_dialog_keeps_the_hello_and_is_remembered() {
     let profile = sites.launch(STRANGER, "classmate");
     let mut classmate = sit(profile.clone(), SIZE);
     let unasked = answers(&ann);
-    assert_eq!(unasked.first().map(String::as_str), Some("here new"));
+    assert!(unasked[0].contains("in a new room") && unasked.len() >= 3, "{unasked:?}");
 
     ann.key(Key::Escape);
     ann.key(Key::Ctrl('u'));

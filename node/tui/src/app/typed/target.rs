@@ -7,6 +7,7 @@ use distchat_node::{Key, Post};
 
 use super::{NO_ROOM, NOTHING_SELECTED};
 use crate::app::App;
+use crate::room::RoomView;
 use crate::targets::Aim;
 
 /// How many characters of the target the status bar shows.
@@ -24,8 +25,11 @@ impl App {
 
     /// Says what the command in the input is about.
     pub(in crate::app) fn describe_target(&self) -> Option<String> {
-        let Aim { verb, fits } = Aim::of(&self.input.editor.text())?;
+        let Aim { verb, fits, post } = Aim::of(&self.input.editor.text())?;
         let room = self.room()?;
+        if room.selected.is_none() && post.is_some_and(|post| self.may_mean_unsent(room, &post)) {
+            return Some(format!("{verb} what you have just sent"));
+        }
         let default = || room.targets.find(fits).map(|line| line.key);
         let Some(key) = room.selected.or_else(default) else {
             return if room.targets.are_fixed() { None } else { Some("no message is selected".to_owned()) };
@@ -35,17 +39,21 @@ impl App {
         Some(format!("{verb} {}: {excerpt}", room.names.called(line)))
     }
 
+    /// Whether a post may be about a message or a file that is still on its way, and that only the outbox knows.
+    fn may_mean_unsent(&self, room: &RoomView, post: &Post) -> bool {
+        let may_be_about_own = post.is_revision() || matches!(post, Post::Pin { pinned: true, .. });
+        let may_cancel_share = self.may_be_sharing && matches!(post, Post::Retraction { .. });
+        (room.targets.awaits_own_line() && may_be_about_own) || may_cancel_share
+    }
+
     /// Returns the command that the outbox is to carry out for a post with a default target. `None` if the chat can post it itself.
     pub(super) fn as_command(&self, post: &Post) -> Option<Command> {
         let room = self.room().filter(|room| room.selected.is_none() && room.targets.are_fixed())?;
-        let is_pin = matches!(post, Post::Pin { .. });
-        // Only the outbox knows the user's latest message while that is on its way. It also cancels a file that is being shared.
-        let may_mean_awaited = room.targets.awaits_own_line() && (post.is_revision() || is_pin);
-        let may_mean_share = self.may_be_sharing && matches!(post, Post::Retraction { .. });
         let only_fills_input = matches!(post, Post::Edit { text, .. } if text.is_empty());
-        if (may_mean_awaited && !only_fills_input) || may_mean_share {
+        if self.may_mean_unsent(room, post) && !only_fills_input {
             return Some(Command::Post(post.clone()));
         }
+        let is_pin = matches!(post, Post::Pin { .. });
         if !is_pin || room.thread.is_some() {
             return None;
         }
