@@ -21,6 +21,8 @@ use super::transcript::{Loaded, Transcript, notable_delay};
 
 /// How many messages dated in the future are kept. Further ones are only counted.
 const MAX_FUTURE: usize = 200;
+/// How long the node may take to notice a mention in a thread, in milliseconds.
+const MENTION_SCAN_MS: u64 = 10_000;
 
 /// Something that the node has told about a room.
 #[derive(Debug)]
@@ -92,6 +94,8 @@ pub(super) struct RoomView {
     pub(super) reading_pause: Option<ReadingPause>,
     /// The line from which the user has marked the room as unread, as the profile's state last told it.
     unread_from: Option<Key>,
+    /// When a reply has last mentioned the user, in milliseconds since 1970.
+    pub(super) thread_mention_ms: Option<u64>,
 }
 
 impl RoomView {
@@ -126,6 +130,7 @@ impl RoomView {
             thread: None,
             reading_pause: None,
             unread_from: None,
+            thread_mention_ms: None,
         }
     }
 
@@ -180,6 +185,17 @@ impl RoomView {
         if let Some(thread) = &mut self.thread {
             thread.transcript.mark_stale();
             thread.mark_status_stale();
+        }
+    }
+
+    /// Takes note that the node's inbox has changed for this room. `now` is in milliseconds since 1970.
+    pub(super) fn inbox_changed(&mut self, now: u64) {
+        if let Some(thread) = &mut self.thread {
+            thread.mark_status_stale();
+        }
+        // The replies that came right after a mention concern the user only once the node has noticed that mention.
+        if self.thread_mention_ms.is_some_and(|mentioned| now.abs_diff(mentioned) < MENTION_SCAN_MS) {
+            self.transcript.mark_stale();
         }
     }
 

@@ -7,7 +7,7 @@ use distchat_client::private::report::PrivateReport;
 use distchat_client::question::{Question, audience};
 use distchat_client::report::{self, Report};
 use distchat_client::text::unlisted;
-use distchat_node::{AuthorId, Change, Event, Line, RoomName, RoomState, TeamEventKind, Trace, Update};
+use distchat_node::{AuthorId, Change, Concern, Event, Line, RoomName, RoomState, TeamEventKind, Trace, Update};
 
 use super::alerts::NOTIFICATION_CHARS;
 use super::{App, COMMAND_PREFIX, IoRequest};
@@ -18,9 +18,9 @@ impl App {
     pub(crate) fn update(&mut self, update: Update) {
         self.inbox.note_update(&update);
         if let Update::Inbox { room } = &update
-            && let Some(thread) = self.rooms.named_mut(room).and_then(|room| room.thread.as_mut())
+            && let Some(room) = self.rooms.named_mut(room)
         {
-            thread.mark_status_stale();
+            room.inbox_changed(self.now);
         }
         // Somebody may have been added to a private room.
         if matches!(update, Update::Team { .. }) {
@@ -241,6 +241,9 @@ impl App {
         }
         if message.own {
             room.targets.own_line_arrived(&message, self.may_be_sharing);
+        }
+        if message.thread.is_some() && message.concern == Some(Concern::Mention) {
+            room.thread_mention_ms = Some(self.now);
         }
         let is_new_mention = room.add_line(&message, is_on_screen);
         // A node with an inbox decides itself which lines notify.
