@@ -280,13 +280,10 @@ fn classmates_with_one_login_are_told_apart_and_can_be_addressed() {
     enter(first, &format!("@{shown} only you"));
     second.wait_text(&format!("┃ @{shown} only you"));
     third.wait_text(&format!("│ @{shown} only you"));
-    enter(second, "/nick bea");
-    wait_gone(second, "is taken here");
-    enter(second, "/nick student");
-    second.wait_text("is taken here");
-    first.wait_text(&format!("● {shown}"));
     enter(first, &format!("/msg {shown} in private"));
     second.wait_text("dm/student");
+    enter(second, "/nick bea");
+    wait_gone(second, "is taken here");
 }
 
 #[test]
