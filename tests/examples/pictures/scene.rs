@@ -116,8 +116,9 @@ fn play() -> [Screen; 2] {
         goes_to(terminal, 1);
         terminal.wait_text("I can, if somebody");
     }
-    says(&nora, "the shed is open, the list of tools hangs at the door", &[]);
-    emil.wait_text("the shed is open");
+    // Priya's message is late only because Nora has read a newer one.
+    says(&emil, "the shed is open, the list of tools hangs at the door", &[]);
+    nora.wait_text("the shed is open");
     let priya = stage.enters("priya", "09:26:30", WIDE, "dark");
     goes_to(&priya, 1);
     nora.wait_text("my tram stands still");
