@@ -16,6 +16,8 @@ use crate::{
 pub const MAX_ROOM_NAME: usize = 64;
 /// The longest text that is normalised at all, in characters. Normalising may join several characters into one.
 const MAX_TYPED: usize = 16 * MAX_ROOM_NAME;
+/// The longest list of people, in bytes. It has space for the keys of a whole team.
+const MAX_LIST: usize = 32 << 10;
 /// What stands before the slash in the alias of a private room.
 pub(crate) const PRIVATE_PREFIX: &str = "p";
 
@@ -149,6 +151,30 @@ impl RoomName {
     /// If the person's name is not a room name.
     pub fn direct(who: &str) -> Result<Self, RoomNameError> {
         Self::parse_local(&format!("{CONVERSATION}/{}", who.trim_start_matches('@').trim_start_matches("dm/")))
+    }
+
+    /// Like [`RoomName::parse_local`], but a list of people such as `dm/bo,cy` may be longer than a name.
+    ///
+    /// No room has such a name, and it cannot be deserialised. A front end looks up the people, and then their room.
+    ///
+    /// # Errors
+    /// As for [`RoomName::parse_local`], or if a name in the list is not a room name.
+    pub fn parse_typed(text: &str) -> Result<Self, RoomNameError> {
+        let error = match Self::parse_local(text) {
+            Ok(name) => return Ok(name),
+            Err(error) => error,
+        };
+        let Some((CONVERSATION, list)) = text.trim().split_once('/') else { return Err(error) };
+        if !matches!(error, RoomNameError::TooLong(_)) || list.len() > MAX_LIST {
+            return Err(error);
+        }
+        let mut people = Vec::new();
+        for who in list.split(',') {
+            // A list may end in a comma, which tells that more names follow in the next word.
+            let name = if who.is_empty() { String::new() } else { Self::parse(who)?.as_str().to_owned() };
+            people.push(name);
+        }
+        Ok(Self(format!("{CONVERSATION}/{}", people.join(",")).into()))
     }
 
     /// Tells which sort of room this refers to.

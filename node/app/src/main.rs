@@ -3,6 +3,7 @@
 
 mod cli;
 mod doctor;
+mod job;
 mod lines;
 
 use std::process::ExitCode;

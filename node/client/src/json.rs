@@ -65,6 +65,9 @@ enum Object<'a> {
         /// The id of the message reacted to.
         to: MessageId,
         emoji: &'a str,
+        /// Whether `emoji` is only the last of several. The next object has them all.
+        #[serde(skip_serializing_if = "std::ops::Not::not")]
+        partial: bool,
     },
     Topic {
         room: &'a RoomName,
@@ -448,23 +451,33 @@ pub(crate) fn render(report: &Report) -> Vec<OutputLine> {
 }
 
 /// Formats an event that only `--all-events` prints. Returns `None` for all other reports.
-pub(crate) fn optional(report: &Report) -> Option<OutputLine> {
+pub(crate) fn optional(report: &Report) -> Option<Vec<OutputLine>> {
     if let Report::File(file) = report
         && matches!(**file, FileReport::Deposit { .. })
     {
-        return Some(encode(&file.json()));
+        return Some(vec![encode(&file.json())]);
     }
     let Report::Event(event) = report else { return None };
-    Some(encode(&match *event {
+    let object = match *event {
         Event::Named { ref room, author, from, ref nick } => Object::Nick { room, author, time: time(from), nick },
-        Event::Reacted { ref room, reaction: Reaction { key, author, to, ref emoji } } => {
-            Object::Reaction { room, author, time: time(key), to: to.id, emoji }
-        }
+        Event::Reacted { ref room, ref reaction } => return Some(render_reaction(room, reaction)),
         Event::Topic { ref room, topic: RoomTopic { key, author, ref text } } => {
             Object::Topic { room, author, time: time(key), text }
         }
         _ => return None,
-    }))
+    };
+    Some(vec![encode(&object)])
+}
+
+/// Scripts for release 0.6 wait for one emoji, and those for 0.7 read the whole list. So several emoji give two objects.
+fn render_reaction(room: &RoomName, reaction: &Reaction) -> Vec<OutputLine> {
+    let Reaction { key, author, to, .. } = *reaction;
+    let object = |emoji, partial| Object::Reaction { room, author, time: time(key), to: to.id, emoji, partial };
+    let whole = encode(&object(&reaction.emoji, false));
+    match reaction.last_of_several() {
+        Some(last) => vec![encode(&object(last, true)), whole],
+        None => vec![whole],
+    }
 }
 
 /// Formats an event. Returns `None` for events that programs are not told about.

@@ -56,10 +56,7 @@ impl Printer {
     pub fn say(&mut self, report: &Report) {
         let lines = match &mut self.format {
             OutputFormat::Json { all_events: false } => json::render(report),
-            OutputFormat::Json { all_events: true } => match json::optional(report) {
-                Some(line) => vec![line],
-                None => json::render(report),
-            },
+            OutputFormat::Json { all_events: true } => json::optional(report).unwrap_or_else(|| json::render(report)),
             OutputFormat::Text(view) => view.render(report),
         };
         self.push(lines);

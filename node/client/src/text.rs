@@ -1,5 +1,6 @@
 //! Formats reports as plain lines for people: for a program behind a pipe, and for commands in the chat.
 
+mod bot;
 pub(crate) mod enumeration;
 pub(super) mod fold;
 pub mod inbox;
@@ -576,8 +577,8 @@ fn author_and_text(line: &Line, wording: Wording) -> String {
 
 /// Puts the sender before a text.
 ///
-/// Scripts take what follows `> ` for a person's words, so a bot's line in a pipe never contains these two characters in a row.
-/// There, `text` must have passed [`visible`] already: dropping an invisible character later could join the two.
+/// In a pipe, `text` must have passed [`visible`] already: dropping an invisible character later could join a `>` and a
+/// command.
 pub(crate) fn attributed(line: &Line, author: String, text: &str, wording: Wording) -> String {
     if line.bot.is_none() {
         return format!("{author} {text}");
@@ -586,7 +587,7 @@ pub(crate) fn attributed(line: &Line, author: String, text: &str, wording: Wordi
     let said = format!("{sender}: {text}");
     match wording {
         Wording::Plain => said,
-        Wording::Released => said.replace("> ", "\\u{3e} "),
+        Wording::Released => bot::without_forged_sender(&said),
     }
 }
 

@@ -212,7 +212,7 @@ fn people_called(account: &Account, who: &str, people: &People) -> Vec<AuthorId>
 /// Fails if a nick has led to a former colleague, and may also mean anybody else.
 ///
 /// Here strangers count, because a new colleague is one at first. So does somebody whose name is not known yet, and who
-/// is invited to a team, or has joined since the former colleague left.
+/// is invited to a team without the former colleague, or has joined since the former colleague left.
 pub(crate) fn refuse_former_with_namesake(
     account: &Account,
     found: AuthorId,
@@ -226,7 +226,7 @@ pub(crate) fn refuse_former_with_namesake(
         return Ok(());
     }
     let mut others = people.called(&nick);
-    let mut newcomers = colleagues::invited(account, now_ms);
+    let mut newcomers = colleagues::invited_without(account, found, now_ms);
     newcomers.extend(colleagues::nameless_newcomers(account, found));
     others.extend(newcomers.into_iter().filter(|author| people.person(*author).nick.is_none()));
     others.remove(&found);

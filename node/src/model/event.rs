@@ -32,7 +32,7 @@ pub struct Reaction {
     pub author: AuthorId,
     /// The message reacted to, which this node may not hold.
     pub to: Key,
-    /// Usually an emoji. An empty text withdraws the author's earlier reaction.
+    /// Usually an emoji, or up to six with spaces between them. An empty text withdraws the author's earlier reaction.
     pub emoji: String,
 }
 

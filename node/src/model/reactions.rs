@@ -6,6 +6,7 @@ use distchat_crdt::AuthorId;
 
 use super::{
     error::{PostError, RoomError},
+    event::Reaction,
     limits::MAX_REACTIONS,
     line::{Line, Reactions},
     post::Post,
@@ -37,6 +38,16 @@ impl Line {
     pub(crate) fn reaction_of(&self, author: AuthorId) -> &str {
         let group = self.reactions.iter().find(|group| group.authors.contains(&author));
         group.map_or("", |group| group.emoji.as_str())
+    }
+}
+
+impl Reaction {
+    /// If the author has given several emoji, returns the one that they gave last.
+    pub fn last_of_several(&self) -> Option<&str> {
+        match split(&self.emoji)[..] {
+            [_, .., last] => Some(last),
+            _ => None,
+        }
     }
 }
 

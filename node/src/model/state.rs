@@ -469,6 +469,9 @@ pub(crate) struct StoredState {
     pub(crate) read_unfolded: BTreeMap<RoomName, Key>,
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) encounters: BTreeMap<RoomName, Encounters>,
+    /// Whether a front end for people has used this profile on this device.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(crate) has_person: bool,
 }
 
 impl StoredState {

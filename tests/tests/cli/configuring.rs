@@ -47,6 +47,43 @@ fn config_output_round_trips_as_a_config_file() {
 }
 
 #[test]
+fn backslashes_between_double_quotes_are_named_with_the_remedy() {
+    let machine = Machine::loopback();
+    let config = || machine.chat("ann").bare().env("DISTCHAT_DOWNLOAD_DIR", "").options(["config"]).refused();
+    let has_advice = |finished: &Finished| {
+        let said = finished.stderr.concat();
+        ["line 1", "backslash", "single quotes"].iter().all(|words| said.contains(words))
+    };
+    for line in [r#"data-dir = "D:\temp\new""#, r#"download-dir = "C:\Users\ana""#, r#"run-dir = "D:\""#] {
+        write_config_file(&machine, line);
+        let refused = config();
+        assert!(refused.code == Some(USAGE) && has_advice(&refused), "{line}: {refused:?}");
+    }
+
+    // Release 0.7 started with this line, so scripts that save no file must keep working.
+    write_config_file(&machine, r#"download-dir = "D:\temp\new""#);
+    let warned = config();
+    assert!(warned.code == Some(0) && has_advice(&warned), "{warned:?}");
+    assert!(!warned.stdout.concat().contains("emp\\new"), "{warned:?}");
+
+    write_config_file(&machine, r"download-dir = 'D:\temp\new'");
+    let mended = config();
+    assert!(mended.code == Some(0) && mended.stderr.is_empty(), "{mended:?}");
+}
+
+#[cfg(unix)]
+#[test]
+fn profile_in_a_folder_with_a_tab_is_still_used() {
+    let machine = Machine::loopback();
+    let folder = machine.directory().join("a\temp");
+    let id = crate::common::run(&machine.chat("ann").data_dir(&folder), &["id"]).remove(0);
+    write_config_file(&machine, &format!(r#"data-dir = "{}/a\temp""#, machine.directory().display()));
+    let finished = machine.chat("ann").bare().options(["--name", "ann", "id"]).run(b"");
+    assert_eq!(crate::common::objects(&finished)[0]["author"], id["author"]);
+    assert!(finished.stderr.concat().contains("backslash"), "{finished:?}");
+}
+
+#[test]
 fn config_file_error_is_one_line() {
     let machine = Machine::loopback();
     let file = machine.config_file();

@@ -352,3 +352,36 @@ async fn imported_messages_are_late_as_synced_ones_would_be() {
         node.shutdown().await;
     }
 }
+
+#[test]
+fn import_names_what_was_done_to_a_bundle() {
+    let machine = distchat_tests::Machine::loopback();
+    let ann = machine.chat("ann").plain().options(["--linger", "0"]);
+    let mut writer = Writer::new(Vec::new(), general());
+    for message in talk(50, |_| false) {
+        writer.push(message.bytes()).unwrap();
+    }
+    let bundle = writer.finish().unwrap();
+    let lines: Vec<&[u8]> = bundle.split(|byte| *byte == b'\n').collect();
+    let without_cr: Vec<&[u8]> = lines.iter().map(|line| line.strip_suffix(b"\r").unwrap_or(line)).collect();
+    let as_text = format!("\u{feff}{}", String::from_utf8_lossy(&bundle));
+    let utf16: Vec<u8> = as_text.encode_utf16().flat_map(u16::to_le_bytes).collect();
+
+    for (bytes, code, cause) in [
+        (b"PK\x03\x04\x14\0\0\0\x08\0".to_vec(), 2, "packed with zip"),
+        (without_cr.join(&b"\n"[..]), 2, "line ends"),
+        (lines.join(&b"\r\n"[..]), 2, "line ends"),
+        // The marks stay whole, so the messages without a line feed are imported.
+        (without_cr.join(&b"\r\n"[..]), 9, "line ends"),
+        (utf16, 2, "converted as text"),
+    ] {
+        let finished = ann.clone().options(["import", "-"]).run(&bytes);
+        assert_eq!(finished.code, Some(code), "{finished:?}");
+        assert!(finished.stderr.concat().contains(cause), "{finished:?}");
+    }
+
+    let zipped = machine.directory().join("backup.zip");
+    std::fs::write(&zipped, b"PK\x03\x04\x14\0\0\0\x08\0").unwrap();
+    let refused = machine.chat("bob").options(["restore", zipped.to_str().unwrap()]).run(b"");
+    assert!(refused.stderr.concat().contains("packed with zip"), "{refused:?}");
+}

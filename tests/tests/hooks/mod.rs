@@ -18,7 +18,7 @@ use crate::{
     web::Server,
 };
 
-fn add(launch: &Launch, room: &str, name: &str) -> String {
+pub(crate) fn add(launch: &Launch, room: &str, name: &str) -> String {
     run(launch, &["hook", "add", room, name])[0]["url"].as_str().unwrap().to_owned()
 }
 
@@ -51,7 +51,7 @@ fn expect(url: &str, text: &str, status: &str, body: &str) {
 }
 
 #[track_caller]
-fn say(url: &str, text: &str) {
+pub(crate) fn say(url: &str, text: &str) {
     expect(url, text, "200", "\r\n\r\nok");
 }
 
@@ -75,6 +75,15 @@ fn hook_reads_a_declared_charset_or_refuses_it() {
     assert!(refusal.contains("\"cp437\" is not supported"), "{refusal}");
     assert!(post_as(&url, "application/json; charset=windows-1251", body).starts_with("200"));
     assert_eq!(texts(&ann, "builds"), ["[bot] ci: Да"]);
+}
+
+#[test]
+fn hook_takes_the_capitalised_names_that_mattermost_takes() {
+    let ann = Machine::loopback().chat("ann");
+    let _daemon = ann.clone().options(["daemon"]).start();
+    let response = post(&add(&ann, "builds", "ci"), r#"{"Text": "build 1 is green"}"#);
+    assert!(response.starts_with("200"), "{response}");
+    assert_eq!(texts(&ann, "builds"), ["[bot] ci: build 1 is green"]);
 }
 
 #[test]

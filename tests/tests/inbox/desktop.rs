@@ -21,7 +21,7 @@ exit 1
 "#;
 
 /// Returns a `PATH` that has the stand-in.
-fn install_late_desktop(machine: &Machine) -> String {
+pub(crate) fn install_late_desktop(machine: &Machine) -> String {
     // A shell writes the stand-in: a file that a child of another test has open for writing cannot be executed.
     let mut write = Command::new("sh");
     write.args(["-c", "printf %s \"$0\" > notify-send && chmod +x notify-send", LATE_DESKTOP]);

@@ -1,6 +1,6 @@
 //! Notifications without a window, and the inbox together with other features.
 
-mod desktop;
+pub(crate) mod desktop;
 mod history;
 
 use std::{fs, os::unix::fs::PermissionsExt, path::Path};
@@ -30,7 +30,7 @@ fn items(chat: &Chat) -> Vec<Value> {
     ask(chat.launch(), "inbox", json!({"at_most": 9}))["items"].as_array().unwrap().clone()
 }
 
-fn wait_lines(file: &Path, count: usize) -> Vec<String> {
+pub(crate) fn wait_lines(file: &Path, count: usize) -> Vec<String> {
     let text = || fs::read_to_string(file).unwrap_or_default();
     eventually(&format!("{file:?} has {count} lines"), || text().matches('\n').count() >= count);
     text().lines().map(str::to_owned).collect()
@@ -73,6 +73,39 @@ fn daemon_notifies_the_desktop_and_a_command_once() {
     daemon.restart_as(|launch| launch.options(["--notify-command", "no-such-program"]));
     bob.say("@ann again");
     daemon.wait_told("a program that was not found", PATIENCE);
+}
+
+#[test]
+#[ignore = "slow"]
+fn bots_command_is_not_run_for_replies_after_its_mention() {
+    let machine = Machine::loopback();
+    let events = machine.directory().join("events");
+    let launch = machine.chat("bot").env("DISTCHAT_NOTIFY_COMMAND", &format!("cat >> {events:?}"));
+    let _daemon = launch.clone().options(["daemon", "--notify-text"]).room("general").start();
+    let bob = machine.chat("bob").room("general").start();
+    run(&launch, &["send", "general", "ready"]);
+    bob.wait_text("ready");
+    let root = bob.say_and_wait("lunch?").id;
+    let reply = |text: &str| {
+        let post = json!({"do": "reply", "to": root, "text": text});
+        ask(bob.launch(), "post", json!({"room": "general", "post": post}))
+    };
+
+    reply("@bot roll");
+    wait_lines(&events, 1);
+    reply("pizza");
+    eventually("the reply has arrived", || crate::private::texts(&launch, "general").contains(&"pizza".to_owned()));
+    let listed = ask(&launch, "inbox", json!({"at_most": 9}));
+    assert!(!listed.to_string().contains("pizza"), "{listed}");
+    bob.say("@bot again");
+    let second: Value = serde_json::from_str(&wait_lines(&events, 2)[1]).unwrap();
+    assert_eq!(second["text"], "@bot again");
+
+    // Once a person has opened the inbox, a mention follows its thread.
+    ask(&launch, "inbox-cards", json!({"at_most": 9}));
+    reply("@bot which one?");
+    reply("salami");
+    eventually("the reply is listed", || ask(&launch, "inbox", json!({"at_most": 9})).to_string().contains("salami"));
 }
 
 #[test]

@@ -4,7 +4,7 @@ use std::{fs, os::unix::fs::PermissionsExt, process::Command, time::UNIX_EPOCH};
 
 use distchat_tests::{Launch, Machine, binary::workspace};
 
-/// When the files of releases 0.5 and 0.6 were written, in seconds since 1970.
+/// When the files of releases 0.5 to 0.7 were written, in seconds since 1970.
 const WRITTEN: i64 = 1_764_590_400;
 
 /// Unpacks the archive of a folder in `tests/data`, such as `release-0.5`, into a machine's data directory.
@@ -16,7 +16,7 @@ pub(crate) fn unpack(release: &str, machine: &Machine) {
     assert!(status.success(), "{} cannot be unpacked", archive.display());
 }
 
-/// Returns a profile of release 0.5 or 0.6 so many days after it was written.
+/// Returns a profile of releases 0.5 to 0.7 so many days after it was written.
 pub(crate) fn later(machine: &Machine, profile: &str, days: i64) -> Launch {
     machine.chat(profile).clock(&clock_after(days)).options(["--linger", "0"])
 }

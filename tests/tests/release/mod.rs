@@ -12,12 +12,16 @@ mod files;
 mod killed;
 #[cfg(unix)]
 mod preview;
+#[cfg(target_os = "linux")]
+mod scripts;
 #[cfg(unix)]
 mod state;
 #[cfg(target_os = "linux")]
 mod v0_5;
 #[cfg(target_os = "linux")]
 mod v0_6;
+#[cfg(target_os = "linux")]
+mod v0_7;
 
 #[cfg(not(unix))]
 skipped!("skipped: needs the signals, terminals or sockets of Unix": files, other_build, preview, state);

@@ -20,6 +20,18 @@ pub(crate) fn start(launch: &Launch, script: &str, command: &[&str]) -> Terminal
 }
 
 #[test]
+fn line_mode_prints_its_address_for_a_script_on_a_terminal_but_not_for_a_person() {
+    let ann = Machine::loopback().chat("ann").plain().room("general").env("TERM", "dumb");
+    // The program leads the terminal's session, as under `docker run -t`.
+    Terminal::start(ann.clone(), (300, 30)).wait_text("listening on");
+
+    let typed = start(&Machine::loopback().chat("bob"), r#"TERM=dumb "$@""#, &["--room", "general"]);
+    crate::tui::enter(&typed, "hello");
+    let screen = typed.wait_text("<bob> hello");
+    assert!(!screen.contains("listening on"), "{screen}");
+}
+
+#[test]
 fn forced_backup_asks_nothing() {
     let machine = Machine::loopback();
     let ann = machine.chat("ann");

@@ -131,6 +131,24 @@ fn name_of_a_removed_member_is_refused_before_the_new_one_has_joined() {
 
 #[test]
 #[ignore = "slow"]
+fn invitation_to_a_team_that_somebody_is_still_in_leaves_their_name_clear() {
+    let machine = Machine::loopback();
+    let [ann, cy] = ["ann", "cy"].map(|name| machine.chat(name).start());
+    create_team(&[&ann, &cy], "");
+    ann.ask("/team create hr", "joined");
+    let to_hr = ann.ask("/team invite hr", "team_invitation");
+    run(cy.launch(), &["accept", to_hr["invitation"].as_str().unwrap()]);
+    ann.ask("/team remove hr cy --yes", "team_removed");
+
+    let nameless = private::author(&machine.chat("invited"));
+    ann.ask(&format!("/team invite acme {nameless}"), "team_invitation_sent");
+    run(ann.launch(), &["private", "deal"]);
+    let said = run_plain(ann.launch(), &["invite", "p/deal", "cy"], "", 0);
+    assert_has(&said, "has left the team hr");
+}
+
+#[test]
+#[ignore = "slow"]
 fn writer_is_told_that_a_reader_has_left_the_team() {
     let machine = Machine::loopback();
     let [ann, mut bob, cy] = ["ann", "bob", "cy"].map(|name| machine.chat(name).start());

@@ -68,6 +68,30 @@ fn adding_survives_a_kill_and_leaving_lasts_until_one_is_added_again() {
 
 #[test]
 #[ignore = "slow"]
+fn list_of_people_may_be_longer_than_the_name_of_a_room() {
+    let names = ["ann", "alexandra", "bernadette", "christopher", "dominique", "evangelina", "ferdinand", "gwendolyn"];
+    let chats = team_on(&Machine::loopback(), names);
+    let [ann, .., last] = &chats;
+    ask_until(ann, "/team members acme", "team_members", |list| {
+        let members = list["members"].as_array().unwrap();
+        names.iter().all(|name| members.iter().any(|member| member["nick"] == *name))
+    });
+    let list = format!("dm/{}", names[1..].join(","));
+    let group = room_in(&run(ann.launch(), &["send", &list, "lunch for eight?"]));
+    wait_line(last.launch(), &group, "lunch for eight?");
+
+    // A second window reaches the node through its socket.
+    let typed = format!("/msg {} at noon\n/join {list}\nin the garden\n", names[1..].join(","));
+    let second_window = ann.launch().clone().run(typed.as_bytes());
+    assert_eq!(second_window.code, Some(0), "{second_window:?}");
+    assert_eq!(texts(ann.launch(), &list), ["lunch for eight?", "at noon", "in the garden"]);
+    assert_eq!(run(ann.launch(), &["hook", "add", &list, "ci"])[0]["room"], group);
+    let refusal = run_plain(ann.launch(), &["send", &format!("{list},nobody"), "hi"], "", 8);
+    assert_has(&refusal, "none is called nobody");
+}
+
+#[test]
+#[ignore = "slow"]
 fn group_message_is_used_again_and_keeps_its_members() {
     let [ann, bob, cyd, dan] = team_on(&Machine::loopback(), ["ann", "bob", "cyd", "dan"]);
     let group = room_in(&run(ann.launch(), &["send", "@bob,@cyd", "lunch for three?"]));

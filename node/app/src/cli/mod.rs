@@ -85,6 +85,9 @@ fn try_main() -> Result<(), Failure> {
         Err(args::EarlyExit::Asked(text)) => return output::print(&text),
         Err(args::EarlyExit::Wrong(reason)) => return Err(Failure::usage(reason)),
     };
+    for warning in &settings.warnings {
+        print_notice(warning);
+    }
     if settings.args.verb == Some(Verb::Config) {
         return output::print(&settings.show());
     }
@@ -94,12 +97,18 @@ fn try_main() -> Result<(), Failure> {
     open_files::raise_limit();
     let mut args = settings.args;
     if let Some(notice) = tilde::expand_all(&mut args) {
-        let _ = writeln!(std::io::stderr(), "* {}", visible(&notice));
+        print_notice(&notice);
     }
     if let Some(result) = service::background::run(&args) {
         return result;
     }
     execute(args.clone()).map_err(|failure| service::explain(failure, &args))
+}
+
+/// Writes to stderr, before the thread for diagnostics has started.
+fn print_notice(notice: &str) {
+    // `eprintln!` would panic if stderr were closed.
+    let _ = writeln!(std::io::stderr(), "* {}", visible(notice));
 }
 
 /// Runs a chat or a command on a runtime of its own.

@@ -8,6 +8,7 @@
 //! The caller passes functions that read the environment and the disk. Tests pass their own, because the environment of
 //! a process must not be changed while other threads use it.
 
+mod backslashes;
 mod check;
 mod file;
 mod show;
@@ -23,6 +24,7 @@ use std::path::{Path, PathBuf};
 use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches, Command};
 
+use self::backslashes::GarbledFolder;
 use self::file::{ConfigEntry, ConfigFile};
 use super::args::{self, Args, EarlyExit};
 use super::tilde;
@@ -39,6 +41,8 @@ type Env<'a> = &'a dyn Fn(&str) -> Option<OsString>;
 #[derive(Debug)]
 pub(crate) struct Settings {
     pub(crate) args: Args,
+    /// What is wrong with the file, without keeping the program from starting.
+    pub(crate) warnings: Vec<String>,
     file: ConfigFile,
     options: Vec<Setting>,
 }
@@ -91,13 +95,17 @@ pub(crate) fn load(
 
     let mut sources = HashMap::new();
     let mut added = Vec::new();
+    let mut warnings = Vec::new();
     for (key, arg) in options(&command) {
         if flags.value_source(arg.get_id().as_str()) == Some(ValueSource::CommandLine) {
             sources.insert(key, SettingSource::Flag);
             continue;
         }
-        let in_environment = from_env(&command, env, key, arg).map_err(EarlyExit::Wrong)?;
-        if let Some((source, values)) = in_environment.or_else(|| from_file(&entries, key)) {
+        let mut given = from_env(&command, env, key, arg).map_err(EarlyExit::Wrong)?;
+        if given.is_none() {
+            given = from_file(&file, &entries, key, &mut warnings).map_err(EarlyExit::Wrong)?;
+        }
+        if let Some((source, values)) = given {
             sources.insert(key, source);
             added.extend(values.iter().map(|value| flag(key, value)));
         }
@@ -134,6 +142,7 @@ pub(crate) fn load(
             flags_and_variables,
             ..args::of(&matches)?
         },
+        warnings,
         file,
         options,
     })
@@ -226,10 +235,24 @@ fn in_env(env: Env<'_>, key: &str) -> Option<(String, OsString)> {
 }
 
 /// Returns the values that the file gives an option. An empty list counts as unset.
-fn from_file(entries: &[ConfigEntry], key: &str) -> Option<(SettingSource, Vec<OsString>)> {
-    let entry = entries.iter().find(|entry| entry.key == key)?;
+fn from_file(
+    file: &ConfigFile,
+    entries: &[ConfigEntry],
+    key: &str,
+    warnings: &mut Vec<String>,
+) -> Result<Option<(SettingSource, Vec<OsString>)>, String> {
+    let Some(entry) = entries.iter().find(|entry| entry.key == key) else { return Ok(None) };
+    match file.path.as_deref().and_then(|path| GarbledFolder::of(path, entry)) {
+        Some(GarbledFolder::Refuse(reason)) => return Err(reason),
+        Some(GarbledFolder::Ignore(warning)) => {
+            warnings.push(warning);
+            return Ok(None);
+        }
+        Some(GarbledFolder::Use(warning)) => warnings.push(warning),
+        None => {}
+    }
     let values: Vec<OsString> = entry.value.texts().map(OsString::from).collect();
-    if values.is_empty() { None } else { Some((SettingSource::File(entry.line), values)) }
+    Ok(if values.is_empty() { None } else { Some((SettingSource::File(entry.line), values)) })
 }
 
 /// Returns the checked values that the environment gives an option.

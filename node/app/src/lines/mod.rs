@@ -14,7 +14,6 @@ mod requests;
 
 use std::borrow::Cow;
 use std::convert::Infallible;
-use std::io::IsTerminal;
 use std::time::Duration;
 
 use distchat_client::command::Command;
@@ -30,7 +29,7 @@ use distchat_client::report::Report;
 use distchat_client::rpc::{Client, Events, Notification, Problem};
 use distchat_client::session::{self, SessionOptions};
 use distchat_client::slash;
-use distchat_client::stdio::input::{Stdin, StdinEvent};
+use distchat_client::stdio::input::{NOT_UTF8, Stdin, StdinEvent};
 use distchat_client::stdio::output::OutputClosed;
 use distchat_client::system::signals::Signals;
 use distchat_client::team::rooms::TeamRooms;
@@ -46,6 +45,7 @@ use self::destination::Destination;
 use self::input::LineInput;
 use self::notices::LateNotices;
 use self::requests::ContactRequests;
+use crate::job;
 
 /// How many events are formatted before anything else gets its turn.
 const EVENT_BATCH: usize = 256;
@@ -215,9 +215,10 @@ impl Session {
 
     /// Shows the first notices, and starts to open the rooms.
     async fn begin(&mut self) {
-        // Ids and addresses are for scripts and logs. On a terminal they would bury the messages, and `/peers` has them.
-        let is_on_terminal = self.printer.is_text() && std::io::stderr().is_terminal();
-        if !is_on_terminal {
+        // Ids and addresses are for scripts and logs. For a person they would bury the messages, and `/peers` has them.
+        // A terminal alone shows no person: `docker run -t` and `expect` give one to a script.
+        let is_started_by_person = self.is_person() && job::is_typed();
+        if !is_started_by_person {
             self.printer.say(&Report::Ready {
                 author: self.node.author(),
                 peer_id: self.node.peer_id(),
@@ -623,9 +624,8 @@ impl Session {
                 self.report_unsent(self.input.line_number() + 1, "too-long".into(), &reason);
                 self.input.end();
             }
-            Some(StdinEvent::Replaced) => {
-                let message = "the input is not valid UTF-8: invalid bytes were replaced by \u{fffd}".to_owned();
-                self.printer.say(&Report::Error { code: "not-utf8".into(), message });
+            Some(StdinEvent::NotUtf8) => {
+                self.printer.say(&Report::Error { code: "not-utf8".into(), message: NOT_UTF8.to_owned() });
             }
             Some(StdinEvent::Broken(message)) => {
                 self.printer.say(&Report::Error { code: "input".into(), message });

@@ -1,6 +1,6 @@
 //! Which line a post is about, if the user has not pointed at one.
 
-use distchat_node::{Key, Line, Page, Post};
+use distchat_node::{BotName, Key, Line, Page, Post};
 
 use crate::command::KEY_CHOSEN_LATER;
 use crate::rpc::{Problem, Room};
@@ -87,7 +87,12 @@ pub(super) async fn find(room: &Room, post: &Post, id: Option<&str>, is_person: 
     let target = if is_person { DefaultTarget::of(post) } else { DefaultTarget::of_script(post) };
     let wanted = target.wanted;
     let code = target.error_code;
-    let Some(line) = newest_that_fits(room, &target, id, is_person).await? else {
+    let mut found = newest_that_fits(room, &target, id, is_person, &[]).await?;
+    if id.is_none() && found.as_ref().is_some_and(|line| may_be_of_another_bot(post, line)) {
+        let webhooks = other_webhooks(room, post).await;
+        found = newest_that_fits(room, &target, id, is_person, &webhooks).await?;
+    }
+    let Some(line) = found else {
         let which = id.map(|id| format!(" and has the id {id}")).unwrap_or_default();
         return Err(Problem::new(code, format!("{} has no {wanted}{which}", room.name())));
     };
@@ -97,16 +102,27 @@ pub(super) async fn find(room: &Room, post: &Post, id: Option<&str>, is_person: 
     }
 }
 
+/// Returns the names of a room's webhooks, except the one that an edit names. Their lines are not the script's own.
+async fn other_webhooks(room: &Room, post: &Post) -> Vec<BotName> {
+    // Without the list, no line is skipped, and a bot's line is refused.
+    let mut hooks = room.client().hooks().await.unwrap_or_default();
+    hooks.retain(|hook| hook.room == *room.name());
+    let names = hooks.iter().filter_map(|hook| hook.name.parse().ok());
+    names.filter(|bot| !is_edit_by(post, bot)).collect()
+}
+
 async fn newest_that_fits(
     room: &Room,
     target: &DefaultTarget,
     id: Option<&str>,
     hides_muted: bool,
+    skipped_bots: &[BotName],
 ) -> Result<Option<Line>, Problem> {
     let is_meant = |line: &&Line| {
         let is_muted = hides_muted && line.muted;
         let has_id = id.is_none_or(|id| line.key.id.to_string().starts_with(id));
-        (target.fits)(line) && !is_muted && has_id
+        let is_skipped = line.bot.as_ref().is_some_and(|bot| skipped_bots.contains(bot));
+        (target.fits)(line) && !is_muted && !is_skipped && has_id
     };
     let mut page = room.lines(target.among.clone()).await?;
     loop {
@@ -147,11 +163,11 @@ async fn objection(room: &Room, post: &Post, line: &Line, is_named: bool) -> Res
 /// Whether a script would change a bot's line that need not be its own. Webhooks and other scripts write with the same key.
 /// An edit that names the same bot leaves no doubt.
 fn may_be_of_another_bot(post: &Post, line: &Line) -> bool {
-    match (post, &line.bot) {
-        (Post::Edit { text, .. }, Some(bot)) => !text.starts_with(&bot.prefix()),
-        (Post::Retraction { .. }, Some(_)) => true,
-        _ => false,
-    }
+    post.is_revision() && line.bot.as_ref().is_some_and(|bot| !is_edit_by(post, bot))
+}
+
+fn is_edit_by(post: &Post, bot: &BotName) -> bool {
+    matches!(post, Post::Edit { text, .. } if text.starts_with(&bot.prefix()))
 }
 
 /// Whether the user's messages in this room have several branches, so that none is known to be the latest.

@@ -26,7 +26,7 @@ use super::problem::Problem;
 use super::requests::{self, Answered, RunningRequests};
 use super::socket::Stream;
 use super::unaccepted;
-use super::wire::{FromNode, FrontEnd, GIVE_WAY, Hello, LEVEL, MAX_ANSWER, MAX_REQUEST, NodeSummary, VERSION};
+use super::wire::{FromNode, FrontEnd, GIVE_WAY, Hello, LEVEL, MAX_ANSWER, MAX_REQUEST, NodeSummary, Partial, VERSION};
 
 /// How many unanswered requests a program may have.
 const MAX_IN_FLIGHT: usize = 256;
@@ -219,11 +219,19 @@ impl RpcConnection<'_> {
     }
 
     fn send(&mut self, outgoing: &FromNode) {
+        self.send_encoded(outgoing, encode(outgoing));
+    }
+
+    fn send_partial(&mut self, outgoing: &FromNode) {
+        self.send_encoded(outgoing, encode(&Partial { line: outgoing, partial: true }));
+    }
+
+    fn send_encoded(&mut self, outgoing: &FromNode, encoded: Result<String, Problem>) {
         let mark = |line| match outgoing {
             FromNode::Update { .. } | FromNode::Event { .. } => unaccepted::mark_update(&self.host.node, line),
             _ => line,
         };
-        let encoded = encode(outgoing).map(mark).map(|line| self.adapt_hidden_lines(line));
+        let encoded = encoded.map(mark).map(|line| self.adapt_hidden_lines(line));
         match encoded.and_then(|line| limited(line, MAX_ANSWER)) {
             Ok(line) => {
                 let hides_teams = self.hides_teams(&line);
@@ -294,6 +302,9 @@ impl RpcConnection<'_> {
         let is_tracing = self.running.session().is_tracing();
         events.retain(|update| is_tracing || !matches!(update, Update::Trace { .. }));
         for update in events {
+            if let Some(outgoing) = self.watcher.partial(&update) {
+                self.send_partial(&outgoing);
+            }
             if let Some(outgoing) = self.watcher.adapt(update) {
                 self.send(&outgoing);
             }

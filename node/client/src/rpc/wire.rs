@@ -211,3 +211,11 @@ pub enum FromNode {
         daemon: bool,
     },
 }
+
+/// An event that tells only a part of the one that follows it.
+#[derive(Debug, Serialize)]
+pub(super) struct Partial<'a> {
+    #[serde(flatten)]
+    pub(super) line: &'a FromNode,
+    pub(super) partial: bool,
+}

@@ -1,11 +1,21 @@
-//! Converts a stream of UTF-16, as Windows PowerShell writes it, to UTF-8. Other streams pass unchanged.
+//! Reads text that is not UTF-8: UTF-16, as Windows PowerShell writes it, and Latin-1.
 
 use std::borrow::Cow;
+
+use encoding_rs::{UTF_8, WINDOWS_1252};
 
 const HIGH_SURROGATES: std::ops::Range<u16> = 0xd800..0xdc00;
 const INVALID_UTF8: u8 = 0xff;
 
-/// Converts a stream that arrives in pieces.
+/// Chooses the encoding of bytes that are not valid UTF-8. It decides by majority, since one sequence proves nothing: a log
+/// that was cut within a character is still UTF-8, and two Latin-1 characters can be valid UTF-8 by chance.
+pub(crate) fn utf8_or_latin1(bytes: &[u8]) -> &'static encoding_rs::Encoding {
+    let valid = bytes.utf8_chunks().flat_map(|chunk| chunk.valid().chars()).filter(|c| !c.is_ascii());
+    let invalid = bytes.utf8_chunks().filter(|chunk| !chunk.invalid().is_empty());
+    if valid.count() >= invalid.count() { UTF_8 } else { WINDOWS_1252 }
+}
+
+/// Converts a stream of UTF-16 that arrives in pieces to UTF-8. Other streams pass unchanged.
 #[derive(Debug, Default)]
 pub(super) struct Decoder {
     encoding: Option<Encoding>,
@@ -51,6 +61,14 @@ impl Decoder {
             Some(Encoding::Utf8) => std::mem::take(&mut self.held).into(),
             Some(Encoding::Utf16 { big_endian }) => self.utf16(big_endian, is_last).into(),
         }
+    }
+
+    /// Reads a line of [`Self::decode`] that is not valid UTF-8.
+    pub(super) fn read_invalid(&self, line: &[u8]) -> String {
+        let was_converted = matches!(self.encoding, Some(Encoding::Utf16 { .. }));
+        let encoding = if was_converted { UTF_8 } else { utf8_or_latin1(line) };
+        let (text, _has_replacements) = encoding.decode_without_bom_handling(line);
+        text.into_owned()
     }
 
     /// Converts the held bytes. Invalid UTF-16 becomes [`INVALID_UTF8`], which the reader of lines then reports.

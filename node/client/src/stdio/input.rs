@@ -19,6 +19,9 @@ const CHUNK: usize = 16 * 1024;
 /// How many batches of lines may wait for their receiver. Then the reading pauses.
 const MAX_QUEUED_BATCHES: usize = 2;
 
+/// The warning for [`StdinEvent::NotUtf8`].
+pub const NOT_UTF8: &str = "the input is not valid UTF-8: it is read as Latin-1 (Windows-1252), but a broken character in Unicode text becomes \u{fffd}";
+
 /// Something from stdin.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum StdinEvent {
@@ -28,8 +31,8 @@ pub enum StdinEvent {
     TooLong(usize),
     /// A line has passed this many bytes. Nothing more is read.
     Endless(usize),
-    /// From here on, bytes that are not UTF-8 have been replaced. Said once.
-    Replaced,
+    /// The next line is not valid UTF-8. Said once, and [`NOT_UTF8`] tells the user.
+    NotUtf8,
     /// Stdin cannot be read any further.
     Broken(String),
 }
@@ -44,8 +47,8 @@ pub struct Splitter {
     line: Vec<u8>,
     /// Length of the line so far, of which `line` holds all or, if it is too long, nothing.
     length: usize,
-    /// Whether [`StdinEvent::Replaced`] has been reported.
-    replaced: bool,
+    /// Whether [`StdinEvent::NotUtf8`] has been reported.
+    has_warned: bool,
     /// The byte that ends lines, once that is known.
     separator: Option<u8>,
     /// The text that has arrived while the separator is unknown.
@@ -112,11 +115,11 @@ impl Splitter {
         let line = match String::from_utf8(line) {
             Ok(line) => line,
             Err(error) => {
-                if !self.replaced {
-                    self.replaced = true;
-                    found.push(StdinEvent::Replaced);
+                if !self.has_warned {
+                    self.has_warned = true;
+                    found.push(StdinEvent::NotUtf8);
                 }
-                String::from_utf8_lossy(error.as_bytes()).into_owned()
+                self.decoder.read_invalid(error.as_bytes())
             }
         };
         found.push(StdinEvent::Line(line));
@@ -283,7 +286,7 @@ mod tests {
             }
         }
         check(b"a\rb\nc\n", &[line("a\rb"), line("c")]);
-        check(b"\xff\xfea\0\0\xd8", &[StdinEvent::Replaced, line("a\u{fffd}")]);
+        check(b"\xff\xfea\0\0\xd8", &[StdinEvent::NotUtf8, line("a\u{fffd}")]);
     }
 
     #[test]
@@ -294,8 +297,14 @@ mod tests {
     }
 
     #[test]
-    fn invalid_utf8_is_replaced_with_one_warning() {
-        check(b"a\xffb\n\xc3\nok\n", &[StdinEvent::Replaced, line("a\u{fffd}b"), line("\u{fffd}"), line("ok")]);
+    fn line_that_is_not_utf8_is_read_as_latin1_with_one_warning() {
+        let expect = [StdinEvent::NotUtf8, line("Grüße"), line("5 €"), line("Grüße")];
+        check(b"Gr\xfc\xdfe\n5 \x80\nGr\xc3\xbc\xc3\x9fe\n", &expect);
+    }
+
+    #[test]
+    fn utf8_that_is_cut_within_a_character_stays_utf8() {
+        check(b"Gr\xc3\xbc\xc3", &[StdinEvent::NotUtf8, line("Grü\u{fffd}")]);
     }
 
     #[test]

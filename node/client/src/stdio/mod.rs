@@ -1,6 +1,6 @@
 //! The standard streams and the log. None of them blocks the chat.
 
 pub mod diagnostics;
-mod encoding;
+pub(crate) mod encoding;
 pub mod input;
 pub mod output;

@@ -59,9 +59,9 @@ fn piped_text_of_a_bot_never_follows_the_end_of_a_name() {
 #[test]
 fn greater_than_sign_is_escaped_only_for_a_bot_in_a_pipe() {
     for (wording, text, expected) in [
-        (Wording::Released, "[bot] ci: a > b >= c", r"[22:13] [bot] ci via <ann>: a \u{3e} b >= c"),
-        (Wording::Plain, "[bot] ci: a > b", "[22:13] [bot] ci via <ann>: a > b"),
-        (Wording::Released, "a > b", "[22:13] <ann> a > b"),
+        (Wording::Released, "[bot] ci: a > b > !c", r"[22:13] [bot] ci via <ann>: a > b \u{3e} !c"),
+        (Wording::Plain, "[bot] ci: a > !b", "[22:13] [bot] ci via <ann>: a > !b"),
+        (Wording::Released, "a > !b", "[22:13] <ann> a > !b"),
     ] {
         let mut view = TextView { wording, ..view() };
         assert_eq!(arrives(&mut view, "general", message(1, "ann", text)), [expected]);

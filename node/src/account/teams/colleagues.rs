@@ -26,9 +26,10 @@ pub(crate) fn former(account: &Account) -> BTreeSet<AuthorId> {
     own_teams(account).flat_map(|record| record.team().former.keys().copied()).collect()
 }
 
-/// Who has an open invitation to a team of the user.
-pub(crate) fn invited(account: &Account, now_ms: u64) -> BTreeSet<AuthorId> {
-    own_teams(account).flat_map(|record| invitees(record, now_ms)).collect()
+/// Who has an open invitation to a team of the user in which `absent` is no member.
+pub(crate) fn invited_without(account: &Account, absent: AuthorId, now_ms: u64) -> BTreeSet<AuthorId> {
+    let teams = own_teams(account).filter(|record| record.role(absent).is_none());
+    teams.flat_map(|record| invitees(record, now_ms)).collect()
 }
 
 /// The members who have joined a team of the user without a name, after somebody has left it.

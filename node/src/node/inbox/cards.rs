@@ -30,9 +30,13 @@ impl Inbox {
     ///
     /// With `mentions_only`, the cards are made only of the lines with the user's name, `@all` or `@here`.
     ///
+    /// Cards are for people. So after the first call, the profile follows each thread in which it is mentioned while
+    /// [notifications](Self::start_notifications) run.
+    ///
     /// # Errors
     /// As for [`Self::list`].
     pub async fn cards(&self, at_most: usize, mentions_only: bool) -> Result<InboxCards, RoomError> {
+        self.state.note_person();
         let rooms = rooms_with_inbox(&self.rooms);
         let groups = self.ranked_groups(&rooms).await?;
         let mut list = CardList { at_most: at_most.min(MAX_ENTRIES), mentions_only, ..CardList::default() };

@@ -298,7 +298,8 @@ impl Scan<'_> {
     /// Makes a person follow the threads in which these lines mention them. Returns whether any of those is new. A profile
     /// that only scripts use follows nothing by itself.
     fn follow_mentions(&self, lines: &[Line]) -> bool {
-        if !self.scanner.notifies.load(Ordering::Relaxed) {
+        let has_person = self.scanner.state.read().has_person;
+        if !has_person || !self.scanner.notifies.load(Ordering::Relaxed) {
             return false;
         }
         let mut is_any_new = false;

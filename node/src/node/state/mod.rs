@@ -154,6 +154,14 @@ impl UserState {
         });
     }
 
+    /// Notes that a person uses this profile, and not only scripts.
+    pub(super) fn note_person(&self) {
+        self.saved.edit(|stored| {
+            let was_known = std::mem::replace(&mut stored.has_person, true);
+            !was_known
+        });
+    }
+
     /// Makes the user follow a thread from a reply on, which mentions them. Returns whether that is new.
     pub(super) fn follow_from_mention(&self, room: &RoomName, root: Key, reply: Key) -> bool {
         self.saved.edit(|stored| stored.encounters.entry(room.clone()).or_default().note_mention(root, reply))

@@ -2,7 +2,7 @@
 
 use distchat_tests::Machine;
 
-use super::{has_command, other};
+use super::{is_release, other};
 use crate::{
     apart::gap::{Calendar, MENTION, assert_gap, team_after_45_days, wait_no_gap},
     team::GENERAL,
@@ -14,7 +14,7 @@ use crate::{
 #[ignore = "`.ci/full` runs it with a release"]
 fn upgraded_profile_has_a_gap_until_it_meets_a_released_member() {
     let server = other(Machine::loopback().chat("relay"));
-    if !has_command(&server, "team") {
+    if !is_release(&server, "0.6.0") {
         return;
     }
     let Some(calendar) = Calendar::new() else { return };

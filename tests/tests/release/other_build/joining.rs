@@ -1,4 +1,4 @@
-//! Joining a team by mail, with a relay and an owner on release 0.6.
+//! Joining a team by mail, with a relay and an owner on a release.
 
 use distchat_tests::{Chat, Launch, Machine};
 

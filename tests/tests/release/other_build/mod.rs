@@ -7,6 +7,8 @@ mod gap;
 #[cfg(target_os = "linux")]
 mod joining;
 #[cfg(target_os = "linux")]
+mod scripts;
+#[cfg(target_os = "linux")]
 mod unlisted;
 
 use distchat_tests::{
@@ -31,6 +33,11 @@ fn lan() -> Option<Lan> {
 
 fn has_command(launch: &Launch, command: &str) -> bool {
     launch.clone().plain().options(["help", command]).run(b"").code == Some(0)
+}
+
+#[cfg(target_os = "linux")]
+fn is_release(launch: &Launch, version: &str) -> bool {
+    succeeds(launch.clone().plain(), &["--version"]) == format!("distchat {version}")
 }
 
 /// Release 0.4 has none.
@@ -462,7 +469,7 @@ fn release_without_teams_attaches_to_a_daemon_with_teams() {
     assert!(!lines.events().iter().any(|event| event.to_string().contains("swordfish")));
 }
 
-/// Bob runs release 0.6, while Ann, who owns the team, does what only later releases can.
+/// Bob runs a release with teams, while Ann, who owns the team, does what release 0.6 cannot.
 #[cfg(target_os = "linux")]
 #[test]
 #[ignore = "`.ci/full` runs it with a release"]
@@ -513,7 +520,9 @@ fn released_member_stays_in_the_team_and_in_sync() {
     run(ann.launch(), &["team", "export", "acme", export.to_str().unwrap()]);
     assert!(export.join("index.html").exists());
     assert_in_sync(&ann, &bob, "tidying");
-    wait_line(&bob, GENERAL, "rude words");
+    let hides_nothing = is_release(bob.launch(), "0.6.0");
+    let is_shown = succeeds(bob.launch().clone(), &["history", GENERAL]).contains("rude words");
+    assert_eq!(is_shown, hides_nothing);
 
     run(ann.launch(), &["team", "remove", "acme", "eve", "--fetch", "--yes"]);
     assert_in_sync(&ann, &bob, "the removal");

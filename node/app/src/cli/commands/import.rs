@@ -15,6 +15,7 @@ use distchat_node::{Imported, RoomName};
 use tokio::sync::mpsc;
 
 use super::Context;
+use super::conversion::{Conversion, Sampled};
 use super::progress::ProgressDisplay;
 
 /// How many pages may wait to be imported.
@@ -39,33 +40,49 @@ struct ImportPage {
     messages: Vec<Vec<u8>>,
 }
 
-/// What a file has added to each room. Its [`Tally`] counts how much of the file itself was intact.
+/// How much of a file was intact.
+struct Condition {
+    tally: Tally,
+    /// What may have caused its damage.
+    conversion: Option<Conversion>,
+}
+
+/// What a file has added to each room.
 type ImportRooms = BTreeMap<RoomName, Imported>;
 
 impl Import {
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
-        let mut files: Vec<(Tally, ImportRooms)> = Vec::new();
+        let mut files: Vec<(Condition, ImportRooms)> = Vec::new();
         for path in &self.files {
             files.push(import_file(context, path).await?);
         }
         self.retry_unvouched(context, &mut files).await?;
 
         let mut is_intact = true;
-        for (path, (tally, rooms)) in self.files.iter().zip(files) {
+        for (path, (Condition { tally, conversion }, rooms)) in self.files.iter().zip(files) {
             let file = path.display().to_string();
+            let cause = conversion.map(|conversion| conversion.explain(&file));
             if tally.intact == 0 && tally.messages == 0 {
-                return Err(Failure::usage(format!("{file} is not an exported room; `distchat export` writes one")));
+                let not_a_room = || format!("{file} is not an exported room; `distchat export` writes one");
+                return Err(Failure::usage(cause.unwrap_or_else(not_a_room)));
             }
             let rejected_count = |imported: &Imported| imported.unvouched + imported.foreign + imported.malformed;
             is_intact &= tally.is_whole() && rooms.values().all(|imported| rejected_count(imported) == 0);
             context.say_if_read(&Report::Imported { file, tally, rooms: rooms.into_iter().collect() }).await?;
+            if let Some(cause) = cause {
+                context.notice(cause).await?;
+            }
         }
         if is_intact { Ok(()) } else { Err(Failure::damaged()) }
     }
 
     /// A message without a valid signature is *unvouched* until a later message of its author contains its hash. That one may
     /// be in another file. So this imports the files again, for as long as that brings anything new.
-    async fn retry_unvouched(&self, context: &mut Context, files: &mut [(Tally, ImportRooms)]) -> Result<(), Failure> {
+    async fn retry_unvouched(
+        &self,
+        context: &mut Context,
+        files: &mut [(Condition, ImportRooms)],
+    ) -> Result<(), Failure> {
         let mut has_progressed = true;
         while has_progressed {
             has_progressed = false;
@@ -91,7 +108,7 @@ impl Import {
 }
 
 /// Imports a file.
-async fn import_file(context: &mut Context, path: &Path) -> Result<(Tally, ImportRooms), Failure> {
+async fn import_file(context: &mut Context, path: &Path) -> Result<(Condition, ImportRooms), Failure> {
     let (pages, mut receiver) = mpsc::channel(MAX_QUEUED_PAGES);
     let owned_path = path.to_owned();
     let reader = tokio::task::spawn_blocking(move || read(&owned_path, &pages));
@@ -122,7 +139,7 @@ async fn import_file(context: &mut Context, path: &Path) -> Result<(Tally, Impor
         progress.set(done, done);
     }
     match reader.await {
-        Ok(Ok(tally)) => Ok((tally, rooms)),
+        Ok(Ok(condition)) => Ok((condition, rooms)),
         Ok(Err(error)) if error.kind() == ErrorKind::FileTooLarge => {
             Err(Failure::usage(format!("{} is not an exported room: {error}", path.display())))
         }
@@ -132,11 +149,14 @@ async fn import_file(context: &mut Context, path: &Path) -> Result<(Tally, Impor
 }
 
 /// Reads a file, in pages of one room each. Blocks.
-fn read(path: &Path, pages: &mpsc::Sender<ImportPage>) -> std::io::Result<Tally> {
+fn read(path: &Path, pages: &mpsc::Sender<ImportPage>) -> std::io::Result<Condition> {
     let file: Box<dyn Read> =
         if path.as_os_str() == "-" { Box::new(std::io::stdin()) } else { Box::new(File::open(path)?) };
     let max_junk_bytes = if path.is_file() { u64::MAX } else { MAX_JUNK_BYTES };
-    read_pages(BufReader::new(file), max_junk_bytes, pages)
+    let mut sampled = Sampled::new(file);
+    let tally = read_pages(BufReader::new(&mut sampled), max_junk_bytes, pages)?;
+    let conversion = if tally.is_whole() { None } else { sampled.conversion() };
+    Ok(Condition { tally, conversion })
 }
 
 /// A source that fails once `left` bytes are read. [`read_pages`] resets `left` whenever it has recognised a piece of an

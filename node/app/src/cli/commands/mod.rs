@@ -7,6 +7,7 @@ mod backup;
 mod catch_up;
 mod completions;
 mod context;
+mod conversion;
 mod daemon;
 mod devices;
 mod doctor;

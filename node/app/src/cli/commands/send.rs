@@ -9,7 +9,7 @@ use distchat_client::exit::Failure;
 use distchat_client::outbox::{Finished, Outbox};
 use distchat_client::question::room_name;
 use distchat_client::report::Report;
-use distchat_client::stdio::input::{ENDLESS, LONGEST, StdinEvent};
+use distchat_client::stdio::input::{ENDLESS, LONGEST, NOT_UTF8, StdinEvent};
 use distchat_client::units;
 use distchat_node::{Key, MAX_BODY, Message, Post, PostToken, RoomName};
 
@@ -101,8 +101,8 @@ async fn send_lines(context: &mut Context, room: &RoomName, skipped: &mut u64) -
         tokio::select! {
             biased;
             input = stdin.next(), if reading && !outbox.is_full() => {
-                // `Replaced` is a warning about invalid UTF-8, and no line of its own.
-                if input != Some(StdinEvent::Replaced) {
+                // A warning is no line of its own.
+                if input != Some(StdinEvent::NotUtf8) {
                     number += 1;
                 }
                 match input.map(within_limit) {
@@ -112,7 +112,7 @@ async fn send_lines(context: &mut Context, room: &RoomName, skipped: &mut u64) -
                         context.warn_of_text(room, &line).await?;
                         outbox.post(number, room.clone(), Post::text(line));
                     }
-                    Some(StdinEvent::Replaced) => {
+                    Some(StdinEvent::NotUtf8) => {
                         if let Err(error) = warn_of_invalid_utf8(context).await {
                             reading = false;
                             failure = Some(error);
@@ -184,8 +184,7 @@ fn within_limit(input: StdinEvent) -> StdinEvent {
 }
 
 async fn warn_of_invalid_utf8(context: &mut Context) -> Result<(), Failure> {
-    let message = "the input is not valid UTF-8: invalid bytes were replaced by \u{fffd}".to_owned();
-    context.say_if_read(&Report::Error { code: "not-utf8".into(), message }).await
+    context.say_if_read(&Report::Error { code: "not-utf8".into(), message: NOT_UTF8.to_owned() }).await
 }
 
 /// Reads all of stdin as one message.
@@ -198,7 +197,7 @@ async fn read_all(context: &mut Context) -> Result<String, Failure> {
                 return Err(too_long(text.len() + line.len(), ", or use --lines"));
             }
             StdinEvent::Line(line) => text.extend([&line, "\n"]),
-            StdinEvent::Replaced => warn_of_invalid_utf8(context).await?,
+            StdinEvent::NotUtf8 => warn_of_invalid_utf8(context).await?,
             StdinEvent::TooLong(length) | StdinEvent::Endless(length) => return Err(too_long(length, "")),
             StdinEvent::Broken(why) => return Err(Failure::unexpected(why)),
         }

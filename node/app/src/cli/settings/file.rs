@@ -9,7 +9,7 @@ use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 use unicode_properties::{GeneralCategory, UnicodeGeneralCategory};
 
-use super::Env;
+use super::{Env, backslashes};
 
 /// The maximum size of the file. Nobody writes that much by hand: it was probably named by mistake.
 const MOST_BYTES: u64 = 1 << 20;
@@ -130,8 +130,12 @@ fn syntax_error(text: &str, error: &toml::de::Error) -> String {
     let before = text.get(..at).unwrap_or(text);
     let lines_before = newlines(before.as_bytes());
     let line = lines_before + 1;
-    if let Some(reason) = text.lines().nth(lines_before).and_then(lookalike) {
+    let invalid_line = text.lines().nth(lines_before).unwrap_or_default();
+    if let Some(reason) = lookalike(invalid_line) {
         return format!("line {line}, {reason}");
+    }
+    if backslashes::are_only_fault(invalid_line) {
+        return format!("line {line}: {}", backslashes::ADVICE);
     }
     let column = before.chars().rev().take_while(|c| *c != '\n').count() + 1;
     let message = error.message().lines().collect::<Vec<_>>().join(", ");

@@ -1,7 +1,6 @@
 //! What a command reads from the person at the terminal.
 
 pub(super) mod answers;
-mod job;
 pub(super) mod paste;
 
 use distchat_client::exit::Failure;

@@ -37,8 +37,8 @@ pub(crate) async fn read(
     while let Some(input) = next {
         match input {
             StdinEvent::Line(line) if text.len() + line.len() < MAX_BYTES => text.extend([&*line, "\n"]),
-            // Invalid UTF-8 was replaced. If it was inside the expected part, that part's checksum will show it.
-            StdinEvent::Replaced => {}
+            // If the bytes were inside the expected part, that part's checksum will show it.
+            StdinEvent::NotUtf8 => {}
             StdinEvent::Broken(message) => return Err(Failure::unexpected(message)),
             // The input is too long, which does no harm if the rest is not needed.
             StdinEvent::Line(_) | StdinEvent::TooLong(_) | StdinEvent::Endless(_) => {

@@ -3,6 +3,7 @@
 use encoding_rs::{Encoding, ISO_2022_JP, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
 
 use super::Invalid;
+use crate::stdio::encoding::utf8_or_latin1;
 
 /// Returns the charset that a `Content-Type` header names.
 pub(super) fn declared(content_type: &str) -> Option<&str> {
@@ -25,15 +26,16 @@ fn encoding_of(bytes: &[u8], declared: Option<&str>) -> Result<&'static Encoding
     if let Some(encoding) = evident_encoding(bytes) {
         return Ok(encoding);
     }
-    if let Some(label) = declared {
-        let encoding = encoding_named(label).ok_or_else(|| Invalid::Charset(label.to_owned()))?;
+    let guessed = utf8_or_latin1(bytes);
+    let Some(label) = declared else { return Ok(guessed) };
+    match encoding_named(label) {
         // Tools declare these charsets by default, regardless of the bytes. So such a label is ignored.
-        let is_default = [UTF_8, UTF_16LE, UTF_16BE, WINDOWS_1252].contains(&encoding);
-        if !is_default {
-            return Ok(encoding);
-        }
+        Some(encoding) if [UTF_8, UTF_16LE, UTF_16BE, WINDOWS_1252].contains(&encoding) => Ok(guessed),
+        Some(encoding) => Ok(encoding),
+        // Such as a log in `utf8mb4` that was cut within a character.
+        None if guessed == UTF_8 => Ok(UTF_8),
+        None => Err(Invalid::Charset(label.to_owned())),
     }
-    Ok(if is_mostly_utf8(bytes) { UTF_8 } else { WINDOWS_1252 })
 }
 
 fn evident_encoding(bytes: &[u8]) -> Option<&'static Encoding> {
@@ -52,14 +54,6 @@ fn evident_encoding(bytes: &[u8]) -> Option<&'static Encoding> {
 fn encoding_named(label: &str) -> Option<&'static Encoding> {
     let joined = label.replace(['-', '_'], "");
     [label.as_bytes(), joined.as_bytes()].into_iter().find_map(Encoding::for_label_no_replacement)
-}
-
-/// Decides by majority, since one sequence proves nothing: a log that was cut within a character is still UTF-8, and two
-/// Latin-1 characters can be valid UTF-8 by chance.
-fn is_mostly_utf8(bytes: &[u8]) -> bool {
-    let valid = bytes.utf8_chunks().flat_map(|chunk| chunk.valid().chars()).filter(|c| !c.is_ascii());
-    let invalid = bytes.utf8_chunks().filter(|chunk| !chunk.invalid().is_empty());
-    valid.count() >= invalid.count()
 }
 
 #[cfg(test)]

@@ -1,4 +1,5 @@
-//! JSON as shell scripts write it: with single quotes, or with a log pasted into a string, and cut off within a character.
+//! JSON as scripts write it: with single quotes, with capitals in its names, or with a log pasted into a string, and cut off
+//! within a character.
 
 use serde_json::Value;
 
@@ -10,6 +11,30 @@ pub(super) fn parse(json: &str) -> serde_json::Result<Value> {
     };
     let mended = mended(json);
     serde_json::from_str(&mended).map_err(|_| error)
+}
+
+/// Reads `"Text"` as `"text"`, as Mattermost does. A name that is in lower case already wins over its other spellings.
+///
+/// The JSON parser has limited the depth of the recursion.
+pub(super) fn lower_case_names(json: &mut Value) {
+    match json {
+        Value::Array(items) => items.iter_mut().for_each(lower_case_names),
+        Value::Object(object) => {
+            let has_capital = |name: &&String| name.contains(|c: char| c.is_ascii_uppercase());
+            let capitalised: Vec<String> = object.keys().filter(has_capital).cloned().collect();
+            for name in capitalised {
+                let value = object.remove(&name).unwrap_or_default();
+                object.entry(name.to_ascii_lowercase()).or_insert(value);
+            }
+            for (name, value) in object {
+                // A field's value is the sender's data, whose names are shown.
+                if name != "value" {
+                    lower_case_names(value);
+                }
+            }
+        }
+        _ => {}
+    }
 }
 
 /// Puts strings in double quotes, escapes their control characters, and replaces lone surrogates.

@@ -1,10 +1,11 @@
 //! Makes a text notify those whom its sender meant, although receivers see only text.
 //!
-//! A mention in Slack's own form is *explicit*, and stands between two marks until the whole text is rendered. Any other `@all`
-//! may come from a commit message or a log. It is *silenced* by an invisible word joiner after the `@`, so that no release takes
-//! it for a mention.
+//! A mention is *explicit* if it has Slack's own form, or begins a line of the payload's `text`. It stands between two marks until
+//! the whole text is rendered. Any other `@all` may come from a commit message or a log. It is *silenced* by an invisible word
+//! joiner after the `@`, so that no release takes it for a mention.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 use distchat_node::{addressed, is_unspaced, links};
 
@@ -17,6 +18,30 @@ const MAX_MENTIONS: usize = 64;
 
 pub(super) fn explicit(name: &str) -> String {
     format!("{MARK}@{}{MARK}", name.replace(['\n', '\r'], " "))
+}
+
+/// Makes each mention of the whole room explicit that begins a line, as in `@channel prod is down`.
+pub(super) fn explicit_at_line_starts(text: &str) -> String {
+    let mut places = room_mentions(text);
+    places.retain(|place| begins_line(text, place.start));
+    places.sort_by_key(|place| place.start);
+    let mut marked = text.to_owned();
+    // From the end, so that a mark moves no place that is still to come.
+    for place in places.into_iter().rev() {
+        marked.insert(place.end, MARK);
+        marked.insert(place.start, MARK);
+    }
+    marked
+}
+
+/// Returns the mentions of the whole room that would notify a receiver: those outside of code, quotations and links.
+fn room_mentions(text: &str) -> Vec<Range<usize>> {
+    ROOM_WORDS.iter().flat_map(|word| addressed(text, &format!("@{word}"))).collect()
+}
+
+fn begins_line(text: &str, at: usize) -> bool {
+    let before = text.get(..at).unwrap_or_default().trim_end_matches([' ', '\t']);
+    before.is_empty() || before.ends_with('\n')
 }
 
 /// Keeps the sender's text from passing for an explicit mention.
@@ -46,19 +71,32 @@ pub(super) fn resolve(marked: &str, link_names: bool) -> String {
     if !repeated.is_empty() {
         text = format!("{repeated}\n{text}");
     }
-    if link_names && let Some(mention) = room_mention_in_block_quote(&text) {
-        return format!("{mention}\n{text}");
-    }
-    text
+    let quoted = if link_names { mentions_in_block_quotes(&text).join(" ") } else { String::new() };
+    if quoted.is_empty() { text } else { format!("{quoted}\n{text}") }
 }
 
-/// Finds a mention of the whole room that stands only in block quotes. Tools set off their alerts in this way, but a
-/// receiver counts no mention there.
-fn room_mention_in_block_quote(text: &str) -> Option<String> {
+/// Finds the mentions that stand only in block quotes. Tools set off their alerts in this way, but a receiver counts no
+/// mention there.
+fn mentions_in_block_quotes(text: &str) -> Vec<String> {
     let unquoted_lines: Vec<&str> = text.lines().map(|line| line.trim_start_matches("> ")).collect();
     let unquoted = unquoted_lines.join("\n");
-    let mut mentions = ROOM_WORDS.iter().map(|word| format!("@{word}"));
-    mentions.find(|mention| addressed(text, mention).is_empty() && !addressed(&unquoted, mention).is_empty())
+    let mut found = Vec::new();
+    for after_at in unquoted.split('@').skip(1).take(MAX_MENTIONS) {
+        let name = leading_name(after_at);
+        let mention = format!("@{name}");
+        let is_only_quoted = addressed(text, &mention).is_empty() && !addressed(&unquoted, &mention).is_empty();
+        if !name.is_empty() && is_only_quoted && !found.contains(&mention) {
+            found.push(mention);
+        }
+    }
+    found
+}
+
+/// Returns the first word, without the punctuation that follows it.
+fn leading_name(text: &str) -> &str {
+    let is_in_name = |c: char| c.is_alphanumeric() || "_-.#".contains(c);
+    let word = text.split(|c| !is_in_name(c)).next().unwrap_or_default();
+    word.trim_end_matches(['-', '.', '#'])
 }
 
 /// Returns the mentions that do not count at their place: in code, a quotation or a word, or after too many others.
@@ -117,8 +155,7 @@ pub(super) fn restore_code_and_links(message: &str) -> String {
     }
     let original = message.replace(SILENT_AT, "@");
     let links = links(&original);
-    let room_mentions = ROOM_WORDS.iter().flat_map(|word| addressed(&original, &format!("@{word}")));
-    let notifying: BTreeSet<usize> = room_mentions.map(|place| place.start).collect();
+    let notifying: BTreeSet<usize> = room_mentions(&original).iter().map(|place| place.start).collect();
     let all_backticks = message.matches('`').count();
     let mut backticks = 0;
     // The offset in `original`.

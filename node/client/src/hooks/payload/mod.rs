@@ -35,14 +35,11 @@ pub enum Invalid {
 
 /// Returns the message in a request's body.
 pub fn read(body: &[u8], content_type: Option<&str>) -> Result<String, Invalid> {
-    let payload = body::json(body, content_type.and_then(charset::declared))?;
+    let mut payload = body::json(body, content_type.and_then(charset::declared))?;
     check_types(&payload)?;
+    lenient::lower_case_names(&mut payload);
 
-    let lead = text(&payload["text"]);
-    let blocks = blocks::render(&payload["blocks"]);
-    // Beside blocks, `text` is often a copy of them, and is then left out. Any other `text` stays: it may have a mention.
-    let blocks_repeat_lead = !blocks.is_empty() && words(&blocks).contains(&words(&lead));
-    let mut rows = if blocks_repeat_lead { vec![blocks] } else { vec![lead, blocks] };
+    let mut rows = lead_and_blocks(&payload);
     rows.push(fields(&payload));
     let has_text_before = rows.iter().any(|row| !row.trim().is_empty());
     for item in items(&payload["attachments"]) {
@@ -53,13 +50,31 @@ pub fn read(body: &[u8], content_type: Option<&str>) -> Result<String, Invalid> 
         }
     }
 
-    let message = uncoloured(&joined(rows, "\n")).replace("\r\n", "\n").replace('\r', "\n");
+    let message = without_terminal_codes(&joined(rows, "\n"));
     let message = message.trim_start_matches('\n').trim_end();
     if message.is_empty() {
         return Err(Invalid::Empty);
     }
     let link_names = matches!(plain(&payload["link_names"]).as_str(), "true" | "1");
     Ok(mentions::resolve(message, link_names))
+}
+
+/// Renders the top-level `text` and `blocks`. Beside blocks, `text` is often a copy of them, and is then left out. Any
+/// other `text` stays: it may have a mention.
+fn lead_and_blocks(payload: &Value) -> Vec<String> {
+    let lead = without_terminal_codes(&text(&payload["text"]));
+    let lead = mentions::explicit_at_line_starts(&lead);
+    let blocks = blocks::render(&payload["blocks"]);
+    if repeats(&blocks, &lead) {
+        return vec![blocks];
+    }
+    // Blocks that stand in for the lead also notify in its place.
+    let notifying_blocks = mentions::explicit_at_line_starts(&blocks);
+    if repeats(&notifying_blocks, &lead) { vec![notifying_blocks] } else { vec![lead, blocks] }
+}
+
+fn repeats(blocks: &str, lead: &str) -> bool {
+    !blocks.is_empty() && words(blocks).contains(&words(lead))
 }
 
 fn check_types(payload: &Value) -> Result<(), Invalid> {
@@ -74,6 +89,10 @@ fn check_types(payload: &Value) -> Result<(), Invalid> {
         }
     }
     Ok(())
+}
+
+fn without_terminal_codes(text: &str) -> String {
+    uncoloured(text).replace("\r\n", "\n").replace('\r', "\n")
 }
 
 /// Removes the colour codes of a terminal, which build logs have.

@@ -91,8 +91,8 @@ fn literal_room_mentions_are_silenced() {
         "fix @°all, (@°HERE) *@°channel* @°everyone",
         "请@°all看",
         "@ann @allow @all-hands ops@all.org zoë@here.com",
-        "@°all https://x.org/@all/@here @°here",
-        "run `yum install @all` or\n```\n@here\n```\n@°all",
+        "to @°all https://x.org/@all/@here @°here",
+        "run `yum install @all` or\n```\n@here\n```\nfor @°all",
         "don`t tell @°all, it`s fine",
         "` @°all",
     ] {
@@ -104,8 +104,42 @@ fn literal_room_mentions_are_silenced() {
             assert_eq!(posted(&json!({"text": text, "link_names": link_names})), [text.as_str()]);
         }
     }
-    assert_eq!(posted(&json!({"text": "\x1b[1m@\x1b[0mall"})), ["@°all"]);
+    assert_eq!(posted(&json!({"text": "fix \x1b[1m@\x1b[0mall"})), ["fix @°all"]);
     assert_eq!(posted(&json!({"text": "\u{fdd0}@all\u{fdd0}"})), ["\u{fffd}@°all\u{fffd}"]);
+}
+
+#[test]
+fn room_mention_notifies_at_the_start_of_a_line_of_the_text() {
+    for expect in [
+        "@channel prod is down",
+        "@HERE: see @°all",
+        "down\n@everyone look\n @all",
+        "log:\n```\n@here\n```",
+        "> @°channel down",
+        "@all-hands\n@°here/maps",
+    ] {
+        assert_eq!(posted(&json!({"text": expect.replace('°', "")})), [expect]);
+    }
+    assert_eq!(posted(&json!({"text": "a\r\x1b[31m@channel\x1b[0m down"})), ["a\n@channel down"]);
+
+    let alert = "@channel down";
+    assert_eq!(posted(&json!({"text": alert, "blocks": [{"text": {"text": alert}}]})), [alert]);
+    assert_eq!(posted(&json!({"blocks": [{"text": {"text": alert}}]})), ["@°channel down"]);
+    assert_eq!(posted(&json!({"text": "down", "blocks": [{"text": {"text": alert}}]})), ["@°channel down"]);
+    assert_eq!(posted(&json!({"attachments": [{"text": alert}]})), ["@°channel down"]);
+}
+
+#[test]
+fn names_of_fields_may_have_capitals() {
+    let field = json!({"Title": "load", "Value": {"CPU": 9}});
+    for (payload, expect) in [
+        (json!({"Text": "up"}), "up"),
+        (json!({"TEXT": "other", "text": "up"}), "up"),
+        (json!({"text": "up", "Blocks": "none"}), "up"),
+        (json!({"Attachments": [{"Color": "good", "Text": "up", "Fields": [field]}]}), "🟢 up\n*load*: CPU: 9"),
+    ] {
+        assert_eq!(posted(&payload), [expect]);
+    }
 }
 
 #[test]
@@ -132,11 +166,13 @@ fn explicit_mentions_stand_where_they_count() {
         assert_eq!(posted(&json!({"attachments": [{"text": text}]})), [expect]);
     }
     assert_eq!(posted(&json!({"text": "> @channel down", "link_names": true})), ["@channel\n> @channel down"]);
+    let to_people = "> @ann, @bob.lee: `@cy` is full, see ops@x.org";
+    assert_eq!(posted(&json!({"text": to_people, "link_names": true})), [format!("@ann @bob.lee\n{to_people}")]);
     let crowd = "@a ".repeat(64);
     assert_eq!(posted(&json!({"text": format!("{crowd}<!here>")})), [format!("@here\n{crowd}@here")]);
     let quote = json!({"type": "rich_text_quote", "elements": [{"type": "broadcast", "range": "here"}]});
     assert_eq!(posted(&json!({"blocks": [quote]})), ["@here\n> @here"]);
-    assert_eq!(posted(&json!({"text": "<!here>", "blocks": [{"text": "@here"}]})), ["@here\n@°here"]);
+    assert_eq!(posted(&json!({"text": "<!here>", "blocks": [{"text": "fix @here"}]})), ["@here\nfix @°here"]);
 }
 
 #[test]
@@ -158,7 +194,7 @@ fn colour_shows_as_a_circle() {
 
 #[test]
 fn declared_charset_counts_unless_the_body_is_utf8() {
-    let cases: [(&str, &[u8], &str); 9] = [
+    let cases: [(&str, &[u8], &str); 10] = [
         ("charset=windows-1251", b"\xc4\xe0", "Да"),
         ("Charset=\"KOI8-R\"; a=b", b"\xe4\xc1", "Да"),
         // The second byte is a backslash in ASCII.
@@ -169,6 +205,7 @@ fn declared_charset_counts_unless_the_body_is_utf8() {
         ("charset=ISO-8859-1", b"\xc3\xa9\xc3", "é\u{fffd}"),
         ("charset=windows-1251", "Да".as_bytes(), "Да"),
         ("charset=unknown", "Да".as_bytes(), "Да"),
+        ("charset=utf8mb4", b"\xc3\xa9\xc3", "é\u{fffd}"),
     ];
     for (parameter, text, expect) in cases {
         let content_type = format!("text/plain; {parameter}");

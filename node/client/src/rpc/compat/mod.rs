@@ -117,6 +117,14 @@ impl Watcher {
         !self.closed
     }
 
+    /// Returns what the client needs before this update, if anything: a part of it that earlier releases sent alone.
+    pub(super) fn partial(self, update: &Update) -> Option<FromNode> {
+        if !self.is_before_0_7() {
+            return None;
+        }
+        self.adapt(reactions::last_emoji_alone(update)?)
+    }
+
     /// Returns an update in the form that the client knows, if there is one.
     pub(super) fn adapt(self, update: Update) -> Option<FromNode> {
         if !self.updates {

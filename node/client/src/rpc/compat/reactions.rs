@@ -1,6 +1,7 @@
-//! Reactions through a node before 0.7, which can only replace all that a person has given a line.
+//! Before release 0.7, a person had one reaction to a line. Such a node can only replace it, and such a client expects one
+//! emoji.
 
-use distchat_node::{GuestId, Page, Post};
+use distchat_node::{Event, GuestId, Key, Page, Post, Reaction, Timestamp, Update};
 
 use crate::rpc::{Problem, Room};
 
@@ -22,6 +23,17 @@ impl Room {
         let body = replacement(&current, emoji, *given)?;
         Ok(Post::Reaction { to: *to, emoji: body })
     }
+}
+
+/// For a reaction with several emoji, returns an update with the last one alone, to be sent before the whole list.
+pub(super) fn last_emoji_alone(update: &Update) -> Option<Update> {
+    let Update::Event(Event::Reacted { room, reaction }) = update else { return None };
+    let emoji = reaction.last_of_several()?.to_owned();
+    // Clients keep the reaction with the greatest key, and that must be the whole list.
+    let just_before = Timestamp(reaction.key.time.0.saturating_sub(1));
+    let key = Key { time: just_before, id: reaction.key.id };
+    let reaction = Reaction { key, emoji, ..*reaction };
+    Some(Event::Reacted { room: room.clone(), reaction }.into())
 }
 
 /// Returns the body that replaces a person's `current` reactions.

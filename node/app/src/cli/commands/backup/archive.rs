@@ -12,6 +12,7 @@ use distchat_client::system::owner_only;
 use ring::digest::{Context, SHA256};
 use serde::{Deserialize, Serialize};
 
+use crate::cli::commands::conversion::{BUNDLE_MARK, Conversion};
 use crate::cli::commands::export::sync_name;
 
 const FORMAT: u64 = 1;
@@ -22,8 +23,6 @@ const CHECKSUM: &str = "sha256";
 const TAR_BLOCK: u64 = 512;
 /// What follows the hashed bytes: the checksum's header, its content, and the two empty blocks that end an archive.
 const TRAILER_LEN: u64 = 4 * TAR_BLOCK;
-/// How a bundle begins, which is the file that `distchat export` writes.
-const BUNDLE_MARK: &[u8] = b"\x89dchat\r\n";
 const BUFFER_LEN: usize = 256 << 10;
 
 /// A callback that receives the number of bytes done since its last call. An error ends the work.
@@ -143,6 +142,8 @@ pub(super) enum UnpackError {
     Foreign,
     /// The file is what `distchat export` writes.
     Bundle,
+    /// It was packed or converted on its way.
+    Converted(Conversion),
     /// It has this later format.
     Newer(u64),
     /// It is cut off or altered.
@@ -163,8 +164,10 @@ pub(super) fn label(mut file: &File) -> Result<Label, UnpackError> {
     file.rewind().map_err(UnpackError::Unreadable)?;
     // A tar archive begins with the name of its first entry.
     if !start.starts_with(LABEL.as_bytes()) {
-        let is_bundle = start.starts_with(BUNDLE_MARK);
-        return Err(if is_bundle { UnpackError::Bundle } else { UnpackError::Foreign });
+        if start.starts_with(BUNDLE_MARK) {
+            return Err(UnpackError::Bundle);
+        }
+        return Err(Conversion::of(&start).map_or(UnpackError::Foreign, UnpackError::Converted));
     }
     let mut archive = tar::Archive::new(&start[..]);
     let mut entries = archive.entries().map_err(|_| UnpackError::Damaged)?;

@@ -141,6 +141,7 @@ impl Restore {
             UnpackError::Bundle => {
                 Failure::usage(format!("{file} is an exported room: read it with `distchat import`"))
             }
+            UnpackError::Converted(conversion) => Failure::usage(conversion.explain(&file.to_string())),
             UnpackError::Newer(format) => Failure::usage(format!(
                 "{file} is a backup of format {format}: restore it with the newer version that wrote it"
             )),
