@@ -157,6 +157,16 @@ impl RoomName {
     ///
     /// No room has such a name, and it cannot be deserialised. A front end looks up the people, and then their room.
     ///
+    /// ```
+    /// use distchat_crdt::RoomName;
+    ///
+    /// let list = format!("dm/{}", ["alexandra"; 7].join(","));
+    /// assert!(RoomName::parse_local(&list).is_err());
+    /// assert_eq!(RoomName::parse_typed(&list)?.as_str(), list);
+    /// assert!(RoomName::parse_typed(&list.replace(',', "-")).is_err());
+    /// # Ok::<(), distchat_crdt::RoomNameError>(())
+    /// ```
+    ///
     /// # Errors
     /// As for [`RoomName::parse_local`], or if a name in the list is not a room name.
     pub fn parse_typed(text: &str) -> Result<Self, RoomNameError> {
@@ -170,9 +180,7 @@ impl RoomName {
         }
         let mut people = Vec::new();
         for who in list.split(',') {
-            // A list may end in a comma, which tells that more names follow in the next word.
-            let name = if who.is_empty() { String::new() } else { Self::parse(who)?.as_str().to_owned() };
-            people.push(name);
+            people.push(Self::parse(who)?.0);
         }
         Ok(Self(format!("{CONVERSATION}/{}", people.join(",")).into()))
     }

@@ -43,11 +43,12 @@ pub const COMMANDS: &[Slash] = &[
         let text = arg.required("the name of a room")?;
         // `/join` also takes an invitation. A damaged one counts, too: `accept` says what is wrong with it.
         let is_to_team = matches!(via::invitation::to_team(text), Ok(Some(_)) | Err(_));
-        let is_invitation = is_to_team || via::invitation::names_relay(text) || room(text)?.is_secret();
+        let typed_room = || RoomName::parse_typed(text).map_err(|error| error.to_string());
+        let is_invitation = is_to_team || via::invitation::names_relay(text) || typed_room()?.is_secret();
         if is_invitation {
             return Ok(Command::Private(PrivateAction::Accept(Some(arg.text.to_owned().into()))));
         }
-        Ok(Command::Join(room(text)?))
+        Ok(Command::Join(typed_room()?))
     }),
     slash("/leave [ROOM]", "leave a room; its history is kept", |arg| {
         arg.optional().map(room).transpose().map(Command::Leave)
@@ -93,9 +94,8 @@ pub const COMMANDS: &[Slash] = &[
         }))
     }),
     slash("/msg WHO [TEXT]", "write to one person, to several (bo,cy), or to `me`", |arg| {
-        let argument = arg.required("a name or a key")?;
-        let (who, text) = argument.split_once(char::is_whitespace).unwrap_or((argument, ""));
-        let to = addressee(who)?;
+        let (who, text) = split_addressee(arg.required("a name or a key")?);
+        let to = RoomName::direct(who).map_err(|error| error.to_string())?;
         let text = text.trim_start().to_owned();
         if text.is_empty() {
             return Ok(Command::Join(to));
@@ -337,7 +337,7 @@ impl<'a> Argument<'a> {
 }
 
 fn room(text: &str) -> Result<RoomName, String> {
-    RoomName::parse_typed(text).map_err(|error| error.to_string())
+    RoomName::parse_local(text).map_err(|error| error.to_string())
 }
 
 /// Splits a text into words, so that `--keep=7d` reads like `--keep 7d`.
@@ -350,10 +350,13 @@ fn is_option(word: &str, name: &str) -> bool {
     word.trim_start_matches(['-', '–', '—']).eq_ignore_ascii_case(name)
 }
 
-/// Reads the first word of `/msg`: `ann`, `@ann`, `dm/ann`, or a list of people.
-fn addressee(who: &str) -> Result<RoomName, String> {
-    let names = who.trim_start_matches('@').trim_start_matches("dm/");
-    room(&format!("dm/{names}"))
+/// Divides the argument of `/msg` after its first word. A list that is too long for one name is read like `bo, cy,di`.
+fn split_addressee(argument: &str) -> (&str, &str) {
+    let (who, text) = argument.split_once(char::is_whitespace).unwrap_or((argument, ""));
+    match who.find(',') {
+        Some(comma) if RoomName::direct(who).is_err() => argument.split_at(comma + 1),
+        _ => (who, text),
+    }
 }
 
 /// Takes `--via ADDRESS` out of a text.

@@ -49,7 +49,7 @@ fn config_output_round_trips_as_a_config_file() {
 #[test]
 fn backslashes_between_double_quotes_are_named_with_the_remedy() {
     let machine = Machine::loopback();
-    let config = || machine.chat("ann").bare().env("DISTCHAT_DOWNLOAD_DIR", "").options(["config"]).refused();
+    let config = || machine.chat("ann").bare().plain().env("DISTCHAT_DOWNLOAD_DIR", "").options(["config"]).run(b"");
     let has_advice = |finished: &Finished| {
         let said = finished.stderr.concat();
         ["line 1", "backslash", "single quotes"].iter().all(|words| said.contains(words))
@@ -64,7 +64,7 @@ fn backslashes_between_double_quotes_are_named_with_the_remedy() {
     write_config_file(&machine, r#"download-dir = "D:\temp\new""#);
     let warned = config();
     assert!(warned.code == Some(0) && has_advice(&warned), "{warned:?}");
-    assert!(!warned.stdout.concat().contains("emp\\new"), "{warned:?}");
+    assert!(warned.stdout.iter().any(|line| line == "# download-dir is not set"), "{warned:?}");
 
     write_config_file(&machine, r"download-dir = 'D:\temp\new'");
     let mended = config();

@@ -382,6 +382,13 @@ fn import_names_what_was_done_to_a_bundle() {
 
     let zipped = machine.directory().join("backup.zip");
     std::fs::write(&zipped, b"PK\x03\x04\x14\0\0\0\x08\0").unwrap();
+    let whole = machine.directory().join("general.bundle");
+    std::fs::write(&whole, bundle).unwrap();
+    let mixed = machine.chat("cyd").options(["--linger", "0", "import"]).options([&zipped, &whole]).run(b"");
+    assert_eq!(mixed.code, Some(2), "{mixed:?}");
+    assert!(mixed.stdout.concat().contains(r#""new":50"#), "{mixed:?}");
+
     let refused = machine.chat("bob").options(["restore", zipped.to_str().unwrap()]).run(b"");
+    assert_eq!(refused.code, Some(2), "{refused:?}");
     assert!(refused.stderr.concat().contains("packed with zip"), "{refused:?}");
 }

@@ -9,6 +9,7 @@ use crate::{
     common::{ask_until, run},
     hooks,
     private::texts,
+    slips::prompts,
 };
 
 pub(super) const ALERT: &str = "[bot] ci: @channel prod is down";
@@ -139,6 +140,24 @@ fn script_changes_its_own_message_behind_a_webhooks() {
         assert_eq!(code, 0, "{command:?}");
         assert_eq!(texts, expect);
     }
+}
+
+#[test]
+fn edit_that_names_another_bot_changes_nothing_behind_a_webhook() {
+    let (code, texts) = revising(ann(), &["edit", "ops", "[bot] cd: done"]);
+    assert_eq!(code, 8);
+    assert_eq!(texts, ["deploying", "[bot] ci: green"]);
+}
+
+#[test]
+fn typed_delete_skips_no_webhook() {
+    let ann = ann();
+    let _daemon = ann.clone().options(["daemon"]).start();
+    run(&ann, &["send", "ops", "keep this"]);
+    hooks::say(&hooks::add(&ann, "ops", "ci"), "a password");
+    let screen = prompts::start(&ann, r#""$@""#, &["delete", "ops"]).wait_text("code 8");
+    assert!(screen.contains("--id"), "{screen}");
+    assert_eq!(texts(&ann, "ops"), ["keep this", "[bot] ci: a password"]);
 }
 
 #[test]

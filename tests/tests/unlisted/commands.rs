@@ -86,6 +86,7 @@ fn list_of_people_may_be_longer_than_the_name_of_a_room() {
     assert_eq!(second_window.code, Some(0), "{second_window:?}");
     assert_eq!(texts(ann.launch(), &list), ["lunch for eight?", "at noon", "in the garden"]);
     assert_eq!(run(ann.launch(), &["hook", "add", &list, "ci"])[0]["room"], group);
+    assert_eq!(run(ann.launch(), &["hook", "remove", &list, "ci"])[0]["room"], group);
     let refusal = run_plain(ann.launch(), &["send", &format!("{list},nobody"), "hi"], "", 8);
     assert_has(&refusal, "none is called nobody");
 }

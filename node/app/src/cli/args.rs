@@ -336,7 +336,11 @@ impl Args {
         let is_full_screen = Mode::of(self) == Mode::Terminal;
         let is_person = is_full_screen || Answers::new(self.json).is_person();
         let purpose = if needs_lasting_name { Purpose::writing(is_person) } else { Purpose::Harmless };
-        let may_begin_group = matches!(self.verb, None | Some(Verb::Send(_) | Verb::Share(_) | Verb::Hook(_)));
+        let may_begin_group = match &self.verb {
+            None | Some(Verb::Send(_) | Verb::Share(_)) => true,
+            Some(Verb::Hook(hook)) => hook.is_add(),
+            Some(_) => false,
+        };
         let if_no_group = if may_begin_group { IfNoGroup::Create } else { IfNoGroup::Fail };
         let mut rooms: Vec<&mut RoomName> = if uses_rooms { self.rooms.iter_mut().collect() } else { Vec::new() };
         rooms.extend(self.verb.as_mut().and_then(Verb::room_to_resolve));

@@ -23,8 +23,9 @@ use std::path::{Path, PathBuf};
 
 use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches, Command};
+use distchat_node::RoomName;
 
-use self::backslashes::GarbledFolder;
+use self::backslashes::GarbledPath;
 use self::file::{ConfigEntry, ConfigFile};
 use super::args::{self, Args, EarlyExit};
 use super::tilde;
@@ -41,7 +42,7 @@ type Env<'a> = &'a dyn Fn(&str) -> Option<OsString>;
 #[derive(Debug)]
 pub(crate) struct Settings {
     pub(crate) args: Args,
-    /// What is wrong with the file, without keeping the program from starting.
+    /// What is wrong with the file or the environment, without keeping the program from starting.
     pub(crate) warnings: Vec<String>,
     file: ConfigFile,
     options: Vec<Setting>,
@@ -110,6 +111,9 @@ pub(crate) fn load(
             added.extend(values.iter().map(|value| flag(key, value)));
         }
     }
+    if let Some(SettingSource::Environment(variable)) = sources.get("room") {
+        warnings.extend(split_group_warning(variable, env));
+    }
     // Insert the added flags before everything that was typed: after a `--` they would not be taken for flags.
     let after_program = line.len().min(1);
     line.splice(after_program..after_program, added);
@@ -146,6 +150,22 @@ pub(crate) fn load(
         file,
         options,
     })
+}
+
+/// Warns of `dm/bo,cy` in the variable for rooms. It has always meant two rooms there, of which the second is public.
+fn split_group_warning(variable: &str, env: Env<'_>) -> Option<String> {
+    let value = env(variable)?.into_string().ok()?;
+    let names: Vec<&str> = value.split(',').map(str::trim).collect();
+    let looks_like_group =
+        |pair: &&[&str]| matches!(pair, [first, next] if first.starts_with("dm/") && is_public(next));
+    let [person, room] = names.windows(2).find(looks_like_group)? else { return None };
+    Some(format!(
+        "{variable} is split at commas, so it opens {person} and the public room {room}; for a group message, use --room"
+    ))
+}
+
+fn is_public(name: &str) -> bool {
+    RoomName::parse_local(name).is_ok_and(|room| room.is_public())
 }
 
 /// Returns the configuration file that a flag or a variable names.
@@ -234,7 +254,8 @@ fn in_env(env: Env<'_>, key: &str) -> Option<(String, OsString)> {
     Some((variable, value))
 }
 
-/// Returns the values that the file gives an option. An empty list counts as unset.
+/// Returns the values that the file gives an option. An empty list counts as unset. A [`GarbledPath`] adds a warning,
+/// or fails.
 fn from_file(
     file: &ConfigFile,
     entries: &[ConfigEntry],
@@ -242,13 +263,13 @@ fn from_file(
     warnings: &mut Vec<String>,
 ) -> Result<Option<(SettingSource, Vec<OsString>)>, String> {
     let Some(entry) = entries.iter().find(|entry| entry.key == key) else { return Ok(None) };
-    match file.path.as_deref().and_then(|path| GarbledFolder::of(path, entry)) {
-        Some(GarbledFolder::Refuse(reason)) => return Err(reason),
-        Some(GarbledFolder::Ignore(warning)) => {
+    match file.path.as_deref().and_then(|path| GarbledPath::of(path, entry)) {
+        Some(GarbledPath::Refuse(reason)) => return Err(reason),
+        Some(GarbledPath::Ignore(warning)) => {
             warnings.push(warning);
             return Ok(None);
         }
-        Some(GarbledFolder::Use(warning)) => warnings.push(warning),
+        Some(GarbledPath::Use(warning)) => warnings.push(warning),
         None => {}
     }
     let values: Vec<OsString> = entry.value.texts().map(OsString::from).collect();

@@ -101,7 +101,7 @@ async fn post_in(run: &mut Run, room: &Room, mut post: Post, id: Option<&str>) -
     let mut confirmation_text = None;
     let needs_target = target::unchosen_target(&mut post).is_some();
     if needs_target {
-        let line = target::find(room, &post, id, run.policy().is_person_in_chat()).await?;
+        let line = target::find(room, &post, id, run.policy()).await?;
         if let Some(target) = post.target_mut() {
             *target = line.key;
         }

@@ -3,6 +3,7 @@
 use distchat_node::{BotName, Key, Line, Page, Post};
 
 use crate::command::KEY_CHOSEN_LATER;
+use crate::policy::Policy;
 use crate::rpc::{Problem, Room};
 
 /// How many lines are searched at once.
@@ -83,14 +84,16 @@ impl DefaultTarget {
 }
 
 /// Returns the line that a post is about: the one whose id begins with these digits, or else its [`DefaultTarget`].
-pub(super) async fn find(room: &Room, post: &Post, id: Option<&str>, is_person: bool) -> Result<Line, Problem> {
+pub(super) async fn find(room: &Room, post: &Post, id: Option<&str>, policy: Policy) -> Result<Line, Problem> {
+    let is_person = policy.is_person_in_chat();
     let target = if is_person { DefaultTarget::of(post) } else { DefaultTarget::of_script(post) };
     let wanted = target.wanted;
     let code = target.error_code;
     let mut found = newest_that_fits(room, &target, id, is_person, &[]).await?;
-    if id.is_none() && found.as_ref().is_some_and(|line| may_be_of_another_bot(post, line)) {
-        let webhooks = other_webhooks(room, post).await;
-        found = newest_that_fits(room, &target, id, is_person, &webhooks).await?;
+    // A webhook may have posted since the script did. Somebody who types the command may mean that post, and is refused.
+    let is_unsure = id.is_none() && found.as_ref().is_some_and(|line| may_be_of_another_bot(post, line));
+    if is_unsure && !policy.is_person() {
+        found = newest_before_webhooks(room, &target, post).await?.or(found);
     }
     let Some(line) = found else {
         let which = id.map(|id| format!(" and has the id {id}")).unwrap_or_default();
@@ -102,13 +105,19 @@ pub(super) async fn find(room: &Room, post: &Post, id: Option<&str>, is_person: 
     }
 }
 
-/// Returns the names of a room's webhooks, except the one that an edit names. Their lines are not the script's own.
-async fn other_webhooks(room: &Room, post: &Post) -> Vec<BotName> {
-    // Without the list, no line is skipped, and a bot's line is refused.
+/// Returns the newest line that fits, apart from those of the room's webhooks. An edit that names a bot finds only a line
+/// of that bot, which may be a webhook.
+async fn newest_before_webhooks(room: &Room, target: &DefaultTarget, post: &Post) -> Result<Option<Line>, Problem> {
+    // Without the list, no line is skipped, and the bot's line is refused.
     let mut hooks = room.client().hooks().await.unwrap_or_default();
     hooks.retain(|hook| hook.room == *room.name());
-    let names = hooks.iter().filter_map(|hook| hook.name.parse().ok());
-    names.filter(|bot| !is_edit_by(post, bot)).collect()
+    let mut skipped_bots: Vec<BotName> = hooks.iter().filter_map(|hook| hook.name.parse().ok()).collect();
+    skipped_bots.retain(|bot| !is_edit_by(post, bot));
+
+    let hides_muted = false;
+    let found = newest_that_fits(room, target, None, hides_muted, &skipped_bots).await?;
+    let names_bot = matches!(post, Post::Edit { text, .. } if text.starts_with("[bot] "));
+    Ok(found.filter(|line| line.bot.is_some() || !names_bot))
 }
 
 async fn newest_that_fits(

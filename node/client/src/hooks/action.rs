@@ -5,8 +5,6 @@ use std::net::{Ipv4Addr, SocketAddr};
 use clap::Subcommand;
 use distchat_node::{BotName, RoomName};
 
-use crate::question::room_name;
-
 #[derive(Clone, Debug, PartialEq, Eq, Subcommand)]
 pub enum HookAction {
     /// Create a webhook, and print its URL
@@ -14,7 +12,7 @@ pub enum HookAction {
     /// The URL works while distchat is running. If the room already has a webhook of this name, prints its URL again.
     Add {
         /// The room
-        #[arg(value_name = "ROOM", value_parser = room_name::parse)]
+        #[arg(value_name = "ROOM", value_parser = RoomName::parse_typed)]
         target: RoomName,
         /// The name shown beside its messages
         #[arg(value_name = "NAME")]
@@ -26,7 +24,7 @@ pub enum HookAction {
     #[command(allow_missing_positional = true)]
     Remove {
         /// Its room, if several have a webhook of this name
-        #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
+        #[arg(value_name = "ROOM", value_parser = RoomName::parse_typed)]
         target: Option<RoomName>,
         /// Its name
         #[arg(value_name = "NAME")]

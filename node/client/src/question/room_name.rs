@@ -11,7 +11,13 @@ use crate::units;
 pub fn parse(text: &str) -> Result<RoomName, String> {
     let is_group = text.starts_with("dm/") && text.contains(',');
     let name = if is_group { text.trim().replace(", ", ",").replace(' ', "-") } else { text.to_owned() };
-    RoomName::parse_typed(&name).map_err(|error| error.to_string())
+    match RoomName::parse_typed(&name) {
+        Ok(room) => Ok(room),
+        Err(_) if is_group && name.ends_with(',') => {
+            Err("the list of people ends in a comma: write it without spaces".to_owned())
+        }
+        Err(error) => Err(error.to_string()),
+    }
 }
 
 /// Returns the name that is probably meant, unless the text is that name already. It keeps `p/` or `TEAM/`.

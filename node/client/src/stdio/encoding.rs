@@ -11,8 +11,14 @@ const INVALID_UTF8: u8 = 0xff;
 /// that was cut within a character is still UTF-8, and two Latin-1 characters can be valid UTF-8 by chance.
 pub(crate) fn utf8_or_latin1(bytes: &[u8]) -> &'static encoding_rs::Encoding {
     let valid = bytes.utf8_chunks().flat_map(|chunk| chunk.valid().chars()).filter(|c| !c.is_ascii());
-    let invalid = bytes.utf8_chunks().filter(|chunk| !chunk.invalid().is_empty());
+    let invalid = bytes.utf8_chunks().filter(|chunk| may_be_latin1(chunk.invalid()));
     if valid.count() >= invalid.count() { UTF_8 } else { WINDOWS_1252 }
+}
+
+/// A symbol such as `€` or an emoji that was cut off would be `â‚` or `ðŸ` in Latin-1, which nobody writes.
+fn may_be_latin1(invalid: &[u8]) -> bool {
+    let is_cut_symbol = matches!(invalid, [0xe2 | 0xf0, _, ..]);
+    !invalid.is_empty() && !is_cut_symbol
 }
 
 /// Converts a stream of UTF-16 that arrives in pieces to UTF-8. Other streams pass unchanged.
@@ -63,12 +69,9 @@ impl Decoder {
         }
     }
 
-    /// Reads a line of [`Self::decode`] that is not valid UTF-8.
-    pub(super) fn read_invalid(&self, line: &[u8]) -> String {
-        let was_converted = matches!(self.encoding, Some(Encoding::Utf16 { .. }));
-        let encoding = if was_converted { UTF_8 } else { utf8_or_latin1(line) };
-        let (text, _has_replacements) = encoding.decode_without_bom_handling(line);
-        text.into_owned()
+    /// Whether the stream is UTF-16.
+    pub(super) fn converts(&self) -> bool {
+        matches!(self.encoding, Some(Encoding::Utf16 { .. }))
     }
 
     /// Converts the held bytes. Invalid UTF-16 becomes [`INVALID_UTF8`], which the reader of lines then reports.

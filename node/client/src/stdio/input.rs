@@ -2,11 +2,12 @@
 
 use std::collections::VecDeque;
 use std::io::{ErrorKind, Read};
+use std::string::FromUtf8Error;
 
 use distchat_node::MAX_BODY;
 use tokio::sync::mpsc;
 
-use super::encoding::Decoder;
+use super::encoding::{Decoder, utf8_or_latin1};
 
 const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 /// The longest line worth keeping: a byte order mark, the extra slash of a message that begins with a slash, the message,
@@ -20,7 +21,8 @@ const CHUNK: usize = 16 * 1024;
 const MAX_QUEUED_BATCHES: usize = 2;
 
 /// The warning for [`StdinEvent::NotUtf8`].
-pub const NOT_UTF8: &str = "the input is not valid UTF-8: it is read as Latin-1 (Windows-1252), but a broken character in Unicode text becomes \u{fffd}";
+pub const NOT_UTF8: &str =
+    "the input is not valid UTF-8, but is used: as Latin-1 (Windows-1252), or with \u{fffd} for a broken character";
 
 /// Something from stdin.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -49,6 +51,8 @@ pub struct Splitter {
     length: usize,
     /// Whether [`StdinEvent::NotUtf8`] has been reported.
     has_warned: bool,
+    /// Whether a line had valid UTF-8 beyond ASCII.
+    has_seen_utf8: bool,
     /// The byte that ends lines, once that is known.
     separator: Option<u8>,
     /// The text that has arrived while the separator is unknown.
@@ -113,16 +117,29 @@ impl Splitter {
             line.drain(..BYTE_ORDER_MARK.len());
         }
         let line = match String::from_utf8(line) {
-            Ok(line) => line,
+            Ok(line) => {
+                self.has_seen_utf8 |= !line.is_ascii();
+                line
+            }
             Err(error) => {
                 if !self.has_warned {
                     self.has_warned = true;
                     found.push(StdinEvent::NotUtf8);
                 }
-                self.decoder.read_invalid(error.as_bytes())
+                self.read_invalid(&error)
             }
         };
         found.push(StdinEvent::Line(line));
+    }
+
+    /// Reads a line that is not valid UTF-8, as Latin-1 unless something shows that it is broken Unicode.
+    fn read_invalid(&self, line: &FromUtf8Error) -> String {
+        let ends_within_character = line.utf8_error().error_len().is_none();
+        let is_cut_utf8 = ends_within_character && self.has_seen_utf8;
+        let is_unicode = is_cut_utf8 || self.decoder.converts();
+        let encoding = if is_unicode { encoding_rs::UTF_8 } else { utf8_or_latin1(line.as_bytes()) };
+        let (text, _has_replacements) = encoding.decode_without_bom_handling(line.as_bytes());
+        text.into_owned()
     }
 
     /// Ends the input, perhaps within a line.
@@ -305,6 +322,8 @@ mod tests {
     #[test]
     fn utf8_that_is_cut_within_a_character_stays_utf8() {
         check(b"Gr\xc3\xbc\xc3", &[StdinEvent::NotUtf8, line("Grü\u{fffd}")]);
+        check(b"\xc3\xbc\nGr\xc3", &[line("ü"), StdinEvent::NotUtf8, line("Gr\u{fffd}")]);
+        check(b"5 \xe2\x82\ndone \xf0\x9f\x8e", &[StdinEvent::NotUtf8, line("5 \u{fffd}"), line("done \u{fffd}")]);
     }
 
     #[test]

@@ -64,7 +64,7 @@ impl Conversion {
     }
 }
 
-/// A converter such as `unix2dos` leaves the marks' own CRLF alone, and no line feed without a carriage return.
+/// A converter such as `unix2dos` changes each lone LF to CRLF. The marks have a CRLF already, so they stay intact.
 fn has_gained_carriage_returns(bundle: &[u8]) -> bool {
     let line_feeds = count(bundle, b"\n");
     let has_only_crlf = count(bundle, b"\r\n") == line_feeds;

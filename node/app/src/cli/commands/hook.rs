@@ -6,7 +6,7 @@ use distchat_client::exit::Failure;
 use distchat_client::hooks::{self, HookAction};
 use distchat_node::RoomName;
 
-use super::Context;
+use super::{Context, lists_people};
 
 /// Let other tools post to a room, through webhooks.
 ///
@@ -18,9 +18,18 @@ pub(crate) struct Hook {
 }
 
 impl Hook {
-    /// Returns the room to resolve, for `hook add` only: the room of a hook that is removed need not exist any more.
+    /// Returns the room to resolve. The room of a hook that is removed need not exist any more, so only a list of people
+    /// is resolved for that.
     pub(super) fn room_mut(&mut self) -> Option<&mut RoomName> {
-        if let Some(HookAction::Add { target, .. }) = &mut self.action { Some(target) } else { None }
+        match &mut self.action {
+            Some(HookAction::Add { target, .. }) => Some(target),
+            Some(HookAction::Remove { target: Some(target), .. }) if lists_people(target) => Some(target),
+            _ => None,
+        }
+    }
+
+    pub(crate) fn is_add(&self) -> bool {
+        matches!(self.action, Some(HookAction::Add { .. }))
     }
 
     pub(super) fn command(&self) -> Command {

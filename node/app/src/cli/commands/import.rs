@@ -59,12 +59,14 @@ impl Import {
         self.retry_unvouched(context, &mut files).await?;
 
         let mut is_intact = true;
+        let mut refusals = Vec::new();
         for (path, (Condition { tally, conversion }, rooms)) in self.files.iter().zip(files) {
             let file = path.display().to_string();
             let cause = conversion.map(|conversion| conversion.explain(&file));
             if tally.intact == 0 && tally.messages == 0 {
                 let not_a_room = || format!("{file} is not an exported room; `distchat export` writes one");
-                return Err(Failure::usage(cause.unwrap_or_else(not_a_room)));
+                refusals.push(cause.unwrap_or_else(not_a_room));
+                continue;
             }
             let rejected_count = |imported: &Imported| imported.unvouched + imported.foreign + imported.malformed;
             is_intact &= tally.is_whole() && rooms.values().all(|imported| rejected_count(imported) == 0);
@@ -72,6 +74,9 @@ impl Import {
             if let Some(cause) = cause {
                 context.notice(cause).await?;
             }
+        }
+        if !refusals.is_empty() {
+            return Err(Failure::usage(refusals.join("; ")));
         }
         if is_intact { Ok(()) } else { Err(Failure::damaged()) }
     }

@@ -20,8 +20,8 @@ pub(crate) enum LineVerb {
     },
     /// Delete your latest message in a room, for everybody
     ///
-    /// The message is no longer shown, but a copy stays on the members' disks, so change any password in it. The
-    /// messages of your webhooks are skipped, and another bot's message needs --id.
+    /// The message is no longer shown, but a copy stays on the members' disks, so change any password in it. A bot's
+    /// message needs --id; in a script, those of your webhooks are skipped.
     Delete(Selector),
     /// Pin the latest message of a room, for everybody
     Pin(Selector),

@@ -106,8 +106,12 @@ pub(crate) enum Verb {
 }
 
 /// `dm/bo,cy` may be a group message.
+fn lists_people(room: &RoomName) -> bool {
+    room.is_conversation() && room.label().contains(',')
+}
+
 fn names_one_person(room: &RoomName) -> bool {
-    room.is_conversation() && !room.label().contains(',')
+    room.is_conversation() && !lists_people(room)
 }
 
 impl Verb {

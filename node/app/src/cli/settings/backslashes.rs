@@ -9,38 +9,36 @@ use crate::cli::tilde;
 
 pub(super) const ADVICE: &str = r"between double quotes, a backslash begins an escape such as \n: put the value in single quotes, as in 'C:\Users\ana', or double each backslash";
 
-/// The options that name a folder.
-const FOLDERS: [&str; 3] = [PROFILES, "run-dir", "download-dir"];
-const PROFILES: &str = "data-dir";
-
-/// What to do with a folder whose backslashes have become control characters. Each variant has the message for the user.
-pub(super) enum GarbledFolder {
-    /// It exists under that name, and may hold the user's files.
+/// What to do with a path whose backslashes have become control characters. Each variant has the message for the user.
+pub(super) enum GarbledPath {
     Use(String),
-    /// The default does no harm, and commands that never need this folder keep working.
     Ignore(String),
-    /// The default would lead to another profile.
     Refuse(String),
 }
 
-impl GarbledFolder {
-    /// Returns `None` if the entry is no folder, or not garbled. Blocks.
+impl GarbledPath {
+    /// Returns `None` if the entry is no path, or not garbled. Blocks.
     pub(super) fn of(file: &Path, entry: &ConfigEntry) -> Option<Self> {
         let ConfigEntry { key, line, value } = entry;
-        let folder = value.texts().next()?;
-        if !FOLDERS.contains(&key.as_str()) || !folder.contains(char::is_control) {
+        let path = value.texts().next()?;
+        if !path.contains(char::is_control) {
             return None;
         }
         let problem = format!("{}, line {line}: `{key}` has a tab, a line break or the like", file.display());
-        let folder = Path::new(&folder);
+        let is_garbled_drive = path.get(1..).is_some_and(|rest| rest.starts_with(':'));
+        let folder = Path::new(&path);
         let exists = folder.is_dir() || tilde::expand(folder).is_some_and(|expanded| expanded.is_dir());
-        Some(if exists {
-            Self::Use(format!("{problem}, and is used since such a folder exists; {ADVICE}"))
-        } else if key == PROFILES {
-            Self::Refuse(format!("{problem}; {ADVICE}"))
-        } else {
-            Self::Ignore(format!("{problem}, and is ignored; {ADVICE}"))
-        })
+        match key.as_str() {
+            // The default would lead to another profile.
+            "data-dir" if !exists => Some(Self::Refuse(format!("{problem}; {ADVICE}"))),
+            // Commands that save no file must keep working.
+            "download-dir" if !exists => Some(Self::Ignore(format!("{problem}, and is ignored; {ADVICE}"))),
+            // A run directory keeps its profiles apart from others, and may be gone after each reboot.
+            "data-dir" | "download-dir" | "run-dir" => Some(Self::Use(format!("{problem}; {ADVICE}"))),
+            // A command may have several lines, so only a path such as `C:\tools` gets the warning.
+            "notify-command" if is_garbled_drive => Some(Self::Use(format!("{problem}; {ADVICE}"))),
+            _ => None,
+        }
     }
 }
 

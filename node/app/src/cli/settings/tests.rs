@@ -46,6 +46,20 @@ fn shown(settings: &Settings, key: &str) -> String {
 }
 
 #[test]
+fn group_in_the_environment_and_garbled_command_get_a_warning() {
+    for (variables, file, expect) in [
+        ("DISTCHAT_ROOM=dm/bo,cy", "", Some("opens dm/bo and the public room cy")),
+        ("DISTCHAT_ROOM=general,dm/bo,p/plans", "", None),
+        ("", r#"notify-command = "C:\tools\notify.bat""#, Some("single quotes")),
+        ("", r#"notify-command = "date\ncat""#, None),
+    ] {
+        let warnings = loaded("", variables, Some(file)).unwrap().warnings;
+        assert_eq!(warnings.len(), usize::from(expect.is_some()), "{warnings:?}");
+        assert!(warnings.concat().contains(expect.unwrap_or_default()), "{warnings:?}");
+    }
+}
+
+#[test]
 fn strongest_settings_layer_wins() {
     for (line, variables, file, expect) in [
         ("", "", "", "# linger = 3  # default"),

@@ -23,7 +23,7 @@ impl Answers {
     pub(crate) fn new(prints_json: bool) -> Self {
         let source = if !std::io::stdin().is_terminal() {
             Stdin::Redirected
-        } else if !prints_json && super::job::is_typed() {
+        } else if !prints_json && crate::job::is_typed() {
             Stdin::Person
         } else {
             Stdin::Terminal
@@ -175,7 +175,7 @@ mod terminal {
 }
 
 /// On Windows, a question waits for its answer without a time limit. Only a required consent is asked for there, since
-/// [`super::job`] cannot tell a person from a script.
+/// [`crate::job`] cannot tell a person from a script.
 #[cfg(not(unix))]
 mod terminal {
     pub(super) const SEES_KEYS: bool = false;

@@ -23,7 +23,7 @@ pub(super) fn explicit(name: &str) -> String {
 /// Makes each mention of the whole room explicit that begins a line, as in `@channel prod is down`.
 pub(super) fn explicit_at_line_starts(text: &str) -> String {
     let mut places = room_mentions(text);
-    places.retain(|place| begins_line(text, place.start));
+    places.retain(|place| begins_line(text, place.start) && !begins_host_name(text, place.end));
     places.sort_by_key(|place| place.start);
     let mut marked = text.to_owned();
     // From the end, so that a mark moves no place that is still to come.
@@ -42,6 +42,12 @@ fn room_mentions(text: &str) -> Vec<Range<usize>> {
 fn begins_line(text: &str, at: usize) -> bool {
     let before = text.get(..at).unwrap_or_default().trim_end_matches([' ', '\t']);
     before.is_empty() || before.ends_with('\n')
+}
+
+/// As in `@all.example.com`.
+fn begins_host_name(text: &str, word_end: usize) -> bool {
+    let after = text.get(word_end..).unwrap_or_default();
+    after.strip_prefix('.').is_some_and(|rest| rest.starts_with(is_letter))
 }
 
 /// Keeps the sender's text from passing for an explicit mention.

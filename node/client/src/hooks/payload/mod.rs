@@ -36,6 +36,7 @@ pub enum Invalid {
 /// Returns the message in a request's body.
 pub fn read(body: &[u8], content_type: Option<&str>) -> Result<String, Invalid> {
     let mut payload = body::json(body, content_type.and_then(charset::declared))?;
+    // This comes first, so that a stray `"Blocks"` of another type is ignored, as in earlier releases.
     check_types(&payload)?;
     lenient::lower_case_names(&mut payload);
 
@@ -62,19 +63,21 @@ pub fn read(body: &[u8], content_type: Option<&str>) -> Result<String, Invalid> 
 /// Renders the top-level `text` and `blocks`. Beside blocks, `text` is often a copy of them, and is then left out. Any
 /// other `text` stays: it may have a mention.
 fn lead_and_blocks(payload: &Value) -> Vec<String> {
-    let lead = without_terminal_codes(&text(&payload["text"]));
-    let lead = mentions::explicit_at_line_starts(&lead);
+    let source = without_terminal_codes(&plain(&payload["text"]));
+    let unmarked_lead = mrkdwn::convert(&source);
+    // Mentions are marked before the conversion, which may move a link's label to the start of a line.
+    let lead = mrkdwn::convert(&mentions::explicit_at_line_starts(&source));
     let blocks = blocks::render(&payload["blocks"]);
-    if repeats(&blocks, &lead) {
-        return vec![blocks];
-    }
-    // Blocks that stand in for the lead also notify in its place.
-    let notifying_blocks = mentions::explicit_at_line_starts(&blocks);
-    if repeats(&notifying_blocks, &lead) { vec![notifying_blocks] } else { vec![lead, blocks] }
-}
 
-fn repeats(blocks: &str, lead: &str) -> bool {
-    !blocks.is_empty() && words(blocks).contains(&words(lead))
+    let blocks_repeat_lead = !blocks.is_empty() && words(&blocks).contains(&words(&unmarked_lead));
+    if blocks_repeat_lead && lead == unmarked_lead {
+        vec![blocks]
+    } else if blocks_repeat_lead && blocks.contains(&unmarked_lead) {
+        // The copy takes over the lead's mentions.
+        vec![blocks.replacen(&unmarked_lead, &lead, 1)]
+    } else {
+        vec![lead, blocks]
+    }
 }
 
 fn check_types(payload: &Value) -> Result<(), Invalid> {

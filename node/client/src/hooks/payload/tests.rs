@@ -116,7 +116,7 @@ fn room_mention_notifies_at_the_start_of_a_line_of_the_text() {
         "down\n@everyone look\n @all",
         "log:\n```\n@here\n```",
         "> @°channel down",
-        "@all-hands\n@°here/maps",
+        "@all-hands\n@°here/maps\n@°all.example.com",
     ] {
         assert_eq!(posted(&json!({"text": expect.replace('°', "")})), [expect]);
     }
@@ -126,6 +126,9 @@ fn room_mention_notifies_at_the_start_of_a_line_of_the_text() {
     assert_eq!(posted(&json!({"text": alert, "blocks": [{"text": {"text": alert}}]})), [alert]);
     assert_eq!(posted(&json!({"blocks": [{"text": {"text": alert}}]})), ["@°channel down"]);
     assert_eq!(posted(&json!({"text": "down", "blocks": [{"text": {"text": alert}}]})), ["@°channel down"]);
+    let with_title = json!({"text": alert, "blocks": [{"text": alert}, {"text": "@all renamed"}]});
+    assert_eq!(posted(&with_title), ["@channel down\n@°all renamed"]);
+    assert_eq!(posted(&json!({"text": "<http://x|@all renamed> by bo"})), ["@°all renamed (http://x) by bo"]);
     assert_eq!(posted(&json!({"attachments": [{"text": alert}]})), ["@°channel down"]);
 }
 
@@ -172,7 +175,7 @@ fn explicit_mentions_stand_where_they_count() {
     assert_eq!(posted(&json!({"text": format!("{crowd}<!here>")})), [format!("@here\n{crowd}@here")]);
     let quote = json!({"type": "rich_text_quote", "elements": [{"type": "broadcast", "range": "here"}]});
     assert_eq!(posted(&json!({"blocks": [quote]})), ["@here\n> @here"]);
-    assert_eq!(posted(&json!({"text": "<!here>", "blocks": [{"text": "fix @here"}]})), ["@here\nfix @°here"]);
+    assert_eq!(posted(&json!({"text": "<!here>", "blocks": [{"text": "@here"}]})), ["@here\n@°here"]);
 }
 
 #[test]
