@@ -115,7 +115,7 @@ fn room_mention_notifies_at_the_start_of_a_line_of_the_text() {
         "@HERE: see @°all",
         "down\n@everyone look\n @all",
         "log:\n```\n@here\n```",
-        "> @°channel down",
+        "log:\n> @°channel down",
         "@all-hands\n@°here/maps\n@°all.example.com",
     ] {
         assert_eq!(posted(&json!({"text": expect.replace('°', "")})), [expect]);
