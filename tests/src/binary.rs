@@ -48,6 +48,8 @@ fn build(kind: &str, name: &str) -> Result<PathBuf, String> {
             command.env_remove(name);
         }
     }
+    // `.ci/timed` sets this for the tests, and build scripts watch it, too.
+    command.env_remove("RUSTC_BOOTSTRAP");
     command.current_dir(workspace()).stdin(Stdio::null()).stderr(Stdio::inherit());
     let output = command.output().map_err(|error| format!("{command:?}: {error}"))?;
     if !output.status.success() {

@@ -13,6 +13,7 @@
 //! * [`Internet`] has sites behind [`Nat`] routers, and a server for a [`Relay`];
 //! * [`SmallDisk`] is a disk that can be filled, [`faults`] has one that fails, and computes what a power cut leaves of
 //!   it;
+//! * [`helpers`] has the steps that many tests share, such as creating a team;
 //! * [`converge`] waits until several chats show the same history;
 //! * [`transcript`] has lines that people really typed;
 //! * [`skip`] decides what happens if this machine cannot run a test.
@@ -42,6 +43,7 @@ mod event;
 #[cfg(unix)]
 pub mod faults;
 pub mod gauge;
+pub mod helpers;
 pub mod keys;
 mod lan;
 mod launch;

@@ -3,38 +3,29 @@
 //!
 //! | folder | what it tests |
 //! | --- | --- |
-//! | `account` | removals, devices, relays and backups in combination |
-//! | `apart` | people who are never online together: files at the relay, joining by mail, missing days |
-//! | `bots` | cursors, ids, the daemon's restart, the guide's bots, and how a bot's message is shown |
+//! | `bots` | scripts and bots: cursors, ids, webhooks, and the guide's bots |
+//! | `chat` | the full-screen chat on a pseudo-terminal |
 //! | `cli` | the program without a terminal: commands, options, lines and JSON |
+//! | `connecting` | nodes on a virtual LAN: how they meet, and what they do when the network fails |
 //! | `devices` | one person with several devices: linking, clones, retiring a key |
-//! | `disk` | profiles and histories: permissions, kills, power cuts, damage |
 //! | `files` | sharing and fetching files |
-//! | `hooks` | webhooks, also with the programs that post to them |
 //! | `hostile` | peers that break the rules |
-//! | `inbox` | notifications without a window, and the inbox with devices, removals and disappearing messages |
-//! | `lan` | nodes on a virtual LAN: how they meet, and what they do when the network fails |
+//! | `inbox` | notifications, and what is unread |
+//! | `install` | the icon, the program in the background, and starting at login |
+//! | `lab` | the lab's check, server and page |
 //! | `library` | what programs that embed the library can rely on |
-//! | `pins` | pinned lines in every front end |
-//! | `private` | private rooms, direct messages and edits |
+//! | `messages` | edits, deletions, pins, and thinning out a room |
+//! | `private` | private rooms and direct messages: invitations, removals, disappearing messages |
+//! | `profile` | profiles and histories: state, backups, exports, kills, power cuts, damage |
 //! | `project` | layering, and documents that name code |
-//! | `relay` | private rooms across a virtual internet: NATs, the mailbox, what the relay learns |
+//! | `relay` | running and using a relay: NATs, the mailbox, files, missing days |
 //! | `release` | compatibility with the releases and with other builds |
-//! | `service` | the icon, the program in the background, and starting at login |
-//! | `slips` | mistakes of an honest user, which must not reach other people |
 //! | `snapshots` | what every command prints and returns: on a pipe, with `--json`, and at a terminal |
-//! | `state` | the name, rooms, reading positions and mutes that all front ends share |
-//! | `team` | teams: joining, roles, and that a removal holds |
-//! | `tenure` | a team through the years: former members, replaced keys, titles, hidden lines, exports |
-//! | `tui` | the full-screen chat on a pseudo-terminal |
-//! | `unlisted` | a team's private rooms and group messages |
-//! | `via` | the relay's command, and choosing a relay in every front end |
+//! | `teams` | teams: joining, roles, removals, private rooms, titles, exports |
 //! | `web` | the web page in Chromium, and its routes |
-//! | `years` | successors with their history, thinning out, rooms that forget |
 //!
-//! `common` has helpers for several folders, and `random` has numbers for tests that leave something to chance. Tests
-//! that need a network create one (see [`distchat_tests::Lan`]). [`distchat_tests::skip`] handles those that this
-//! machine cannot run, and `budget` the limits of memory and time.
+//! No folder imports another. What several need is in [`distchat_tests::helpers`]. Tests that need a network create one
+//! (see [`distchat_tests::Lan`]), and [`distchat_tests::skip`] handles those that this machine cannot run.
 //!
 //! `cargo test` runs the quick tests, among them at least one of each feature. Mark a test that takes more than a few
 //! seconds `#[ignore = "slow"]`: `cargo test -- --ignored` runs those. One that takes minutes also needs the feature `full`.
@@ -55,60 +46,41 @@ macro_rules! skipped {
 }
 
 #[cfg(target_os = "linux")]
-mod account;
-#[cfg(target_os = "linux")]
-mod apart;
-#[cfg(target_os = "linux")]
 mod bots;
-mod budget;
+#[cfg(unix)]
+mod chat;
 mod cli;
-mod common;
+mod connecting;
 #[cfg(target_os = "linux")]
 mod devices;
-mod disk;
 #[cfg(target_os = "linux")]
 mod files;
-#[cfg(target_os = "linux")]
-mod hooks;
 #[cfg(target_os = "linux")]
 mod hostile;
 #[cfg(target_os = "linux")]
 mod inbox;
-mod lan;
+#[cfg(target_os = "linux")]
+mod install;
+#[cfg(target_os = "linux")]
+mod lab;
 mod library;
 #[cfg(target_os = "linux")]
-mod pins;
+mod messages;
 #[cfg(target_os = "linux")]
 mod private;
+mod profile;
 mod project;
-mod random;
 #[cfg(target_os = "linux")]
 mod relay;
 mod release;
 #[cfg(target_os = "linux")]
-mod service;
-#[cfg(target_os = "linux")]
-mod slips;
-#[cfg(target_os = "linux")]
 mod snapshots;
 #[cfg(target_os = "linux")]
-mod state;
-#[cfg(target_os = "linux")]
-mod team;
-#[cfg(target_os = "linux")]
-mod tenure;
-#[cfg(unix)]
-mod tui;
-#[cfg(target_os = "linux")]
-mod unlisted;
-#[cfg(target_os = "linux")]
-mod via;
+mod teams;
 #[cfg(target_os = "linux")]
 mod web;
-#[cfg(target_os = "linux")]
-mod years;
 
 #[cfg(not(unix))]
-skipped!("skipped: needs the signals, terminals or sockets of Unix": tui);
+skipped!("skipped: needs the signals, terminals or sockets of Unix": chat);
 #[cfg(not(target_os = "linux"))]
-skipped!("skipped: needs /proc or LD_PRELOAD of Linux": account, apart, bots, devices, files, hooks, hostile, inbox, pins, private, relay, service, slips, snapshots, state, team, tenure, unlisted, via, web, years);
+skipped!("skipped: needs /proc or LD_PRELOAD of Linux": bots, devices, files, hostile, inbox, install, lab, messages, private, relay, snapshots, teams, web);

@@ -16,7 +16,7 @@ mod private;
 mod rules;
 mod teams;
 
-use std::{collections::BTreeMap, fs};
+use std::collections::BTreeMap;
 
 use distchat_crdt::{self as crdt, sync};
 
@@ -62,8 +62,7 @@ impl Vector {
 }
 
 fn document() -> String {
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../PROTOCOL.md");
-    fs::read_to_string(path).unwrap_or_else(|error| panic!("{path}: {error}"))
+    include_str!("../../../PROTOCOL.md").to_owned()
 }
 
 /// The vectors of the document, by name.

@@ -3,8 +3,6 @@
 //! A *copy* is a profile that was restored or copied by hand, and its *original* the profile it came from. They have the
 //! same device id, and each takes the other for a clone.
 
-use std::collections::BTreeMap;
-
 use distchat_crdt::DeviceId;
 use serde::{Deserialize, Serialize};
 
@@ -14,6 +12,7 @@ use crate::model::devices::{
     decision::{Field, Value},
     ledger::Values,
 };
+use crate::util::sorted_map::SortedMap;
 
 const MAX_DEVICES: usize = 256;
 const MAX_CLONES: usize = 16;
@@ -36,8 +35,8 @@ pub(crate) struct Devices {
     has_lost_original: bool,
     /// The default nick of the first device, for a user who has chosen none.
     nick: Option<String>,
-    others: BTreeMap<DeviceId, OtherDevice>,
-    clones: BTreeMap<DeviceId, OtherDevice>,
+    others: SortedMap<DeviceId, OtherDevice>,
+    clones: SortedMap<DeviceId, OtherDevice>,
     /// What this device calls itself. It is set at each start.
     #[serde(skip)]
     pub(crate) name: String,

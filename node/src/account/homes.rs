@@ -2,7 +2,7 @@
 //!
 //! Peers change this as they arrive, and the network must not wait for the disk. So it has a file of its own.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use distchat_crdt::{AuthorId, Topic};
 use libp2p::Multiaddr;
@@ -15,6 +15,7 @@ use crate::model::{
     },
     home::NetworkId,
 };
+use crate::util::sorted_map::SortedMap;
 
 /// How many authors, networks and addresses are remembered. Beyond that, the oldest is forgotten.
 const MAX_AUTHORS: usize = 1024;
@@ -29,7 +30,7 @@ pub(crate) struct PublicRooms {
     /// The user's setting `--guard`: whether strangers are held back outside of homes. `None` while they have not chosen.
     #[serde(rename = "holds")]
     pub(crate) is_guard_on: Option<bool>,
-    pub(crate) rooms: BTreeMap<Topic, PublicRoom>,
+    pub(crate) rooms: SortedMap<Topic, PublicRoom>,
     /// Who has answered first at each address that the user gave.
     answered: Vec<(Multiaddr, AuthorId)>,
     /// The homes on which this device has last agreed with the user's other devices.

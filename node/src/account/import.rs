@@ -1,6 +1,6 @@
 //! The account as the releases up to 0.5 keep it, in `private.cbor`, `devices.cbor` and `homes.cbor`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use distchat_crdt::{AuthorId, Key, RoomName, Topic};
 use serde::Deserialize;
@@ -12,10 +12,11 @@ use super::{
     rooms::{Membership, Partner, RoomEntry, Via},
 };
 use crate::model::devices::ledger::Agreed;
+use crate::util::sorted_map::SortedMap;
 
 #[derive(Default, Deserialize)]
 pub(crate) struct PrivateFile {
-    rooms: BTreeMap<Alias, PrivateRoom>,
+    rooms: SortedMap<Alias, PrivateRoom>,
     #[serde(default)]
     agreed: Agreed,
     #[serde(default)]
@@ -71,7 +72,7 @@ pub(crate) struct DevicesOwner {
 #[derive(Default, Deserialize)]
 #[serde(default)]
 pub(crate) struct HomesFile {
-    rooms: BTreeMap<Topic, PublicRoom>,
+    rooms: SortedMap<Topic, PublicRoom>,
 }
 
 #[derive(Default, Deserialize)]

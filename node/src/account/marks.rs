@@ -3,8 +3,6 @@
 //!
 //! These hold at once, also on a full disk, and change with every line that is read. So they have a file of their own.
 
-use std::collections::BTreeMap;
-
 use distchat_crdt::{Key, RoomName, Topic};
 use thiserror::Error;
 
@@ -22,6 +20,7 @@ use crate::model::{
     post::check_nick,
     state::{ProfileState, StateChange, StoredState},
 };
+use crate::util::sorted_map::SortedMap;
 
 /// The limit of joined rooms, of rooms with a position or a mute, and of the mutes and the marked threads in a room.
 const MAX_ENTRIES: usize = 65_536;
@@ -249,7 +248,7 @@ impl Follower for Following<'_> {
     const PART: ProfilePart = ProfilePart::State;
 
     fn values(&self) -> Values {
-        let topics: BTreeMap<&RoomName, Topic> =
+        let topics: SortedMap<&RoomName, Topic> =
             self.rooms.iter().map(|entry| (&*entry.alias, entry.topic())).collect();
         let key = |room: &RoomName| match topics.get(room) {
             Some(topic) => Some(RoomKey::Private(*topic)),

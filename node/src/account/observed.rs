@@ -12,6 +12,7 @@ use distchat_crdt::{
 
 use super::names::{Alias, Mark, SecretName};
 use crate::model::{devices::Retirement, limits::MAX_NICK, private::Person, text::tag::TaggedName};
+use crate::util::sorted_map::SortedMap;
 
 /// An author's presence or messages in a room.
 #[derive(Clone, Debug)]
@@ -26,7 +27,7 @@ struct Sighting {
 pub(crate) struct People {
     sightings: BTreeMap<AuthorId, Vec<Sighting>>,
     /// The public rooms in which somebody was seen.
-    pub(super) public: BTreeMap<Topic, SecretName>,
+    pub(super) public: SortedMap<Topic, SecretName>,
 }
 
 impl People {

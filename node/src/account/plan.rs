@@ -3,7 +3,7 @@
 //! A *notice* records who has heard of a move that this device has made. A room is *current* if it is private, has no
 //! successor, and belongs to no team.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use distchat_crdt::{AuthorId, RoomName, Topic, relay::RelayAddress, team::Team};
 
@@ -14,6 +14,7 @@ use super::{
     rooms::{Departure, RoomEntry},
 };
 use crate::model::private::{Standing, Succession};
+use crate::util::sorted_map::SortedMap;
 
 /// For how long a move is news: its room stays in the user's list, and those who stay behind can come to hear of it.
 const RECENT_MS: u64 = 30 * DAY_MS;
@@ -47,12 +48,12 @@ pub(crate) fn has_periods(room: &RoomEntry, now_ms: u64) -> bool {
 /// What follows from an account and its history.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct AccessPlan {
-    pub(crate) earlier: BTreeMap<Topic, EarlierPlan>,
+    pub(crate) earlier: SortedMap<Topic, EarlierPlan>,
     /// Who shares a team or a current private room with the user, and is not known to be removed from it.
     colleagues: BTreeSet<AuthorId>,
     /// The rooms that take no posts, because the user has moved on from them elsewhere, and this device has not
     /// followed. The value is the alias of the successor, if the account has it as a separate room.
-    pub(crate) frozen: BTreeMap<Topic, Option<RoomName>>,
+    pub(crate) frozen: SortedMap<Topic, Option<RoomName>>,
 }
 
 #[derive(Clone, Debug, PartialEq)]

@@ -5,7 +5,7 @@
 //!
 //! A [`Mark`] is a hash that names a room without giving away its secret.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use distchat_crdt::{AuthorId, Key, RoomId, RoomName, Topic, private, relay::RelayAddress, team::TeamId};
 use serde::{Deserialize, Serialize};
@@ -19,6 +19,7 @@ use crate::model::{
     private::{Contact, PrivateError, Standing, Trust},
     team::{GROUP_LABEL, TeamError},
 };
+use crate::util::sorted_map::SortedMap;
 
 /// The alias of the own room.
 pub(super) const NOTES: &str = "dm/me";
@@ -246,7 +247,7 @@ pub(crate) struct Earlier {
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Rooms {
-    entries: BTreeMap<Topic, RoomEntry>,
+    entries: SortedMap<Topic, RoomEntry>,
     /// The public rooms that the user has left. They need no entry, since they have no secret.
     left: BTreeSet<Topic>,
 }

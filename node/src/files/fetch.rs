@@ -4,7 +4,6 @@
 //! There is *supply* while some peer holds bytes that are missing here.
 
 use std::{
-    collections::BTreeMap,
     ops::Range,
     sync::{Arc, Mutex, Weak},
     time::{Duration, Instant},
@@ -31,7 +30,7 @@ use crate::{
         file::{FileError, FileState},
     },
     net::{Network, REQUESTS_PER_PEER},
-    util::time::ticker,
+    util::{sorted_map::SortedMap, time::ticker},
 };
 
 const TICK: Duration = Duration::from_millis(100);
@@ -63,7 +62,7 @@ pub(super) struct FetchLimits {
     /// One permit for each byte that is under way.
     memory: Semaphore,
     /// One permit for each open request to a peer.
-    streams: Mutex<BTreeMap<PeerId, Weak<Semaphore>>>,
+    streams: Mutex<SortedMap<PeerId, Weak<Semaphore>>>,
 }
 
 impl Default for FetchLimits {

@@ -26,7 +26,6 @@ mod wants;
 mod window;
 
 use std::{
-    collections::BTreeMap,
     ops::Range,
     sync::{Arc, Mutex, MutexGuard, PoisonError, Weak},
 };
@@ -56,7 +55,7 @@ use crate::{
     net::FileRequest,
     room::{FileChange, RoomContext, Slot, Span},
     store::{Selection, StoredFile},
-    util::{restart, time::now_ms},
+    util::{restart, sorted_map::SortedMap, time::now_ms},
 };
 
 /// The size up to which the program fetches files unasked: 5 MB.
@@ -81,7 +80,7 @@ pub(crate) struct FileService {
     shared: Arc<RoomContext>,
     settings: FileSettings,
     catalog: Catalog,
-    rooms: Mutex<BTreeMap<Topic, Weak<Slot>>>,
+    rooms: Mutex<SortedMap<Topic, Weak<Slot>>>,
     wants: Mutex<Wants>,
     /// Wakes the scheduler.
     wanted: Notify,

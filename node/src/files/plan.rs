@@ -4,7 +4,6 @@
 //! the whole file is first asked for the *rare* ranges, which no partial holder has.
 
 use std::{
-    collections::BTreeMap,
     ops::Range,
     time::{Duration, Instant},
 };
@@ -18,6 +17,7 @@ use super::{
     window::Window,
 };
 use crate::model::file::FileError;
+use crate::util::sorted_map::SortedMap;
 
 /// With this many useful holders, no further peers are asked.
 const ENOUGH_HOLDERS: usize = 12;
@@ -73,7 +73,7 @@ struct OpenRequest {
 pub(super) struct FetchPlan {
     content: ContentId,
     missing: ByteRanges,
-    suppliers: BTreeMap<PeerId, Supplier>,
+    suppliers: SortedMap<PeerId, Supplier>,
     /// The peers in the order in which they are asked.
     order: Vec<PeerId>,
     random: SmallRng,
@@ -82,7 +82,7 @@ pub(super) struct FetchPlan {
 impl FetchPlan {
     pub(super) fn new(content: ContentId, held: &ByteRanges, seed: u64) -> Self {
         let missing = &ByteRanges::from(0..content.size) - held;
-        Self { content, missing, suppliers: BTreeMap::new(), order: Vec::new(), random: SmallRng::seed_from_u64(seed) }
+        Self { content, missing, suppliers: SortedMap::new(), order: Vec::new(), random: SmallRng::seed_from_u64(seed) }
     }
 
     /// Sets who is in the room, and whether each is the file's sender, who is asked first.

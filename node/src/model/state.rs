@@ -19,6 +19,7 @@ use super::{
     serial::is_default,
     team::is_direct,
 };
+use crate::util::sorted_map::SortedMap;
 
 /// The user's name, joined rooms, reading positions and mutes. Only the name is for others; the user's devices share the rest.
 ///
@@ -33,7 +34,7 @@ pub struct ProfileState {
     pub joined: Vec<RoomName>,
     /// Whether the user neither tells nor sees who is typing.
     pub typing_off: bool,
-    pub(crate) rooms: BTreeMap<RoomName, RoomMarks>,
+    pub(crate) rooms: SortedMap<RoomName, RoomMarks>,
     /// The alias of the own room, if an older release has given `dm/me` to a contact. It is set at each start.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) notes: Option<RoomName>,
@@ -447,7 +448,7 @@ impl ProfileState {
 pub(crate) struct StoredState {
     pub(crate) state: ProfileState,
     /// When the user last read each room up to its position, in milliseconds since 1970.
-    pub(crate) read_ms: BTreeMap<RoomName, u64>,
+    pub(crate) read_ms: SortedMap<RoomName, u64>,
     /// When the name was chosen, in milliseconds since 1970. It replaces the names that were posted before.
     pub(crate) named_ms: u64,
     /// The name that the node was started with, until the user chooses another.
@@ -461,14 +462,14 @@ pub(crate) struct StoredState {
     #[serde(skip_serializing_if = "Agreed::is_empty")]
     pub(crate) agreed: Agreed,
     /// How much of their mail the rooms with a relay have got on this device.
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    pub(crate) coverage: BTreeMap<Topic, Coverage>,
+    #[serde(skip_serializing_if = "SortedMap::is_empty")]
+    pub(crate) coverage: SortedMap<Topic, Coverage>,
     /// Where each room's position was when a device first moved it under a release that folds threads. The replies up to
     /// there were read as ordinary lines.
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    pub(crate) read_unfolded: BTreeMap<RoomName, Key>,
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    pub(crate) encounters: BTreeMap<RoomName, Encounters>,
+    #[serde(skip_serializing_if = "SortedMap::is_empty")]
+    pub(crate) read_unfolded: SortedMap<RoomName, Key>,
+    #[serde(skip_serializing_if = "SortedMap::is_empty")]
+    pub(crate) encounters: SortedMap<RoomName, Encounters>,
     /// Whether a front end for people has used this profile on this device.
     #[serde(skip_serializing_if = "is_default")]
     pub(crate) has_person: bool,

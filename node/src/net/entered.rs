@@ -5,7 +5,7 @@
 //! peer's next request finds the record.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeSet,
     sync::{
         Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard,
         atomic::{AtomicBool, Ordering},
@@ -14,6 +14,8 @@ use std::{
 
 use distchat_crdt::AuthorId;
 use libp2p::PeerId;
+
+use crate::util::sorted_map::SortedMap;
 
 /// The rooms that each peer has entered, and the author as which it entered last. A room is named by its *handle*, the number
 /// that the network task has given it. Bounded by the numbers of connections and rooms.
@@ -25,7 +27,7 @@ pub(crate) struct Entered {
     changed: Arc<AtomicBool>,
 }
 
-type Members = BTreeMap<PeerId, EnteredRooms>;
+type Members = SortedMap<PeerId, EnteredRooms>;
 
 #[derive(Debug)]
 struct EnteredRooms {

@@ -12,7 +12,7 @@
 //! forget a subscription, so revoking closes the connection.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeSet,
     net::IpAddr,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Instant,
@@ -27,6 +27,7 @@ use libp2p::{Multiaddr, PeerId};
 use tokio::sync::Notify;
 
 use super::teams::clearance::Clearances;
+use crate::util::sorted_map::SortedMap;
 
 /// A member *endorses* an author by passing on that author's member record. This many such authors are remembered, in all
 /// rooms together. Beyond that, the list begins anew.
@@ -112,8 +113,8 @@ pub(crate) struct Gate {
 struct GateState {
     has_homes: bool,
     /// The open rooms with gossip, and their guards.
-    rooms: BTreeMap<Topic, Guard>,
-    peers: BTreeMap<PeerId, PeerAccess>,
+    rooms: SortedMap<Topic, Guard>,
+    peers: SortedMap<PeerId, PeerAccess>,
     /// At most one for each admission, and one import for each room.
     arrivals: Vec<ArrivalRoute>,
     /// The authors whose member record a member of the room has passed on.
@@ -130,7 +131,7 @@ struct PeerAccess {
     /// Those of `topics` that gossipsub knows of.
     known_to_gossip: BTreeSet<Topic>,
     /// The rooms to which the peer was admitted.
-    admitted: BTreeMap<Topic, Admission>,
+    admitted: SortedMap<Topic, Admission>,
     /// The open rooms of which the peer has said that this network is not their home.
     away: BTreeSet<Topic>,
 }
@@ -147,7 +148,7 @@ impl PeerAccess {
             is_checked: false,
             topics: BTreeSet::new(),
             known_to_gossip: BTreeSet::new(),
-            admitted: BTreeMap::new(),
+            admitted: SortedMap::new(),
             away: BTreeSet::new(),
         }
     }

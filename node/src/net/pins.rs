@@ -4,10 +4,7 @@
 //! goes to the node's *reception*, which joins the network like a room. The reception *pins* the first author that a peer
 //! proves: it remembers that author for as long as the peer is connected.
 
-use std::{
-    collections::BTreeMap,
-    sync::{Mutex, MutexGuard, PoisonError},
-};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use distchat_crdt::{
     AuthorId, Topic,
@@ -16,6 +13,7 @@ use distchat_crdt::{
 use libp2p::PeerId;
 
 use super::RoomWaker;
+use crate::util::sorted_map::SortedMap;
 
 /// The topic under which the reception joins. No room has it.
 pub(crate) const RECEPTION: Topic = Topic([0; 32]);
@@ -29,7 +27,7 @@ pub(crate) struct PinnedAuthor {
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct Pins(Mutex<BTreeMap<PeerId, PinnedAuthor>>);
+pub(crate) struct Pins(Mutex<SortedMap<PeerId, PinnedAuthor>>);
 
 impl Pins {
     pub(crate) fn get(&self, peer: &PeerId) -> Option<PinnedAuthor> {
@@ -57,7 +55,7 @@ impl Pins {
     }
 
     // The map is consistent at any time, so a poisoned lock can be used.
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<PeerId, PinnedAuthor>> {
+    fn lock(&self) -> MutexGuard<'_, SortedMap<PeerId, PinnedAuthor>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -31,7 +31,6 @@ pub(crate) mod verification;
 mod wiring;
 
 use std::{
-    collections::BTreeMap,
     panic::AssertUnwindSafe,
     path::{Path, PathBuf},
     sync::{Arc, Mutex, PoisonError, atomic::Ordering},
@@ -73,6 +72,7 @@ use crate::{
     },
     net::{AddressBook, ConnectError, Counters},
     room::{Overlay, Room, RoomContext, Slot},
+    util::sorted_map::SortedMap,
 };
 pub use arrivals::Arrivals;
 pub use builder::Builder;
@@ -376,7 +376,7 @@ impl Node {
         let without_details =
             |(peer_id, address)| PeerInfo { peer_id, author: None, address, rooms: Vec::new(), clock_offset_ms: None };
         let mut peers: Vec<PeerInfo> = self.inner.shared.network.peers().into_iter().map(without_details).collect();
-        let indexes: BTreeMap<PeerId, usize> =
+        let indexes: SortedMap<PeerId, usize> =
             peers.iter().enumerate().map(|(index, info)| (info.peer_id, index)).collect();
         for slot in slots.iter().filter(|slot| slot.access.period.is_none()) {
             for peer in &slot.status.borrow().peers {

@@ -12,6 +12,7 @@ use tokio::sync::mpsc;
 use crate::{
     model::{error::RoomError, event::RoomInfo},
     room::{OwnPosts, Room, RoomContext, Slot},
+    util::sorted_map::SortedMap,
 };
 
 /// How many rooms a node may have open. The first gossip frame to each peer must hold the topics of all of them.
@@ -25,7 +26,7 @@ const MAX_LEFT: usize = MAX_ROOMS;
 pub(super) struct Registry {
     /// By a number that gives the order of opening.
     slots: BTreeMap<u64, Arc<Slot>>,
-    by_name: BTreeMap<RoomName, u64>,
+    by_name: SortedMap<RoomName, u64>,
     next_number: u64,
     /// What was written since the node started in rooms that were left, in the order of leaving.
     left: VecDeque<(RoomName, OwnPosts)>,

@@ -1,12 +1,13 @@
 //! The rooms that a node knows without having opened them, and the verification of its history.
 
-use std::{cmp::Reverse, collections::BTreeMap};
+use std::cmp::Reverse;
 
 use distchat_crdt::{AuthorId, RoomId, RoomName, Topic};
 use libp2p::PeerId;
 
 use super::{Node, verification::Verification};
 use crate::model::{error::RoomError, verify::VerifyError};
+use crate::util::sorted_map::SortedMap;
 
 pub(super) mod stored;
 #[cfg(test)]
@@ -107,7 +108,7 @@ impl Node {
         let account_rooms = &self.inner.account.read().rooms;
         let by_topic =
             |name: RoomName| (RoomId::of(&account_rooms.full_name(&name)).topic(), account_rooms.shown(&name));
-        let names: BTreeMap<Topic, RoomName> = names.into_iter().map(by_topic).collect();
+        let names: SortedMap<Topic, RoomName> = names.into_iter().map(by_topic).collect();
 
         let subscribers = self.inner.shared.network.subscribers().await.map_err(|_| RoomError::Closed)?;
         let periods: Vec<Topic> = self.inner.shared.periods.ids().iter().map(|id| id.topic).collect();

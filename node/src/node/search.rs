@@ -1,9 +1,6 @@
 //! Searching the history.
 
-use std::{
-    cmp::Reverse,
-    collections::{BTreeMap, BTreeSet},
-};
+use std::{cmp::Reverse, collections::BTreeSet};
 
 use distchat_crdt::{AuthorId, Key, RoomName, Timestamp, Topic, clock::Clocks};
 
@@ -16,7 +13,7 @@ use crate::{
     },
     room::{self, HiddenLines, Lineage, RoomContext, RoomPart},
     store::{ParsedQuery, StoredHit},
-    util::time::now_ms,
+    util::{sorted_map::SortedMap, time::now_ms},
 };
 
 impl Node {
@@ -169,7 +166,7 @@ impl Search<'_> {
     }
 
     async fn drop_hidden(&mut self) -> Result<(), SearchError> {
-        let mut keys_by_room = BTreeMap::<Topic, BTreeSet<Key>>::new();
+        let mut keys_by_room = SortedMap::<Topic, BTreeSet<Key>>::new();
         for hit in &self.hits {
             if let Some(room) = self.private_room_of(hit) {
                 keys_by_room.entry(room).or_default().insert(hit.message.key);

@@ -1,7 +1,6 @@
 //! Starting a node, and the tasks that watch its network and its disk.
 
 use std::{
-    collections::BTreeMap,
     path::{Path, PathBuf},
     sync::{Arc, Mutex},
     time::Duration,
@@ -53,7 +52,7 @@ use crate::{
     net::{self, AddressBook, DEFAULT_PORT, Gate, NetConfig, NetEvent, presence::ReceivedSigns},
     room::{ChangedRooms, Retirements, RoomContext, Wakes, presence},
     store::{self, PeriodStores, Store},
-    util::{poller::Poller, saved::Saved, time::now_ms},
+    util::{poller::Poller, saved::Saved, sorted_map::SortedMap, time::now_ms},
 };
 
 /// How many network events, requests for files, frames of presence, and orders to the supervisor may wait.
@@ -195,7 +194,7 @@ async fn assemble(builder: Builder) -> Result<Node, StartError> {
         epoch: Instant::now(),
         wakes: Wakes::default().into(),
         clock_warnings: Mutex::default(),
-        proven: Mutex::new(BTreeMap::new()),
+        proven: Mutex::new(SortedMap::new()),
         state,
         default_nick,
         room_limit: config.room_limit,

@@ -6,7 +6,7 @@
 //! A node's *group* is itself and the nodes that have a tag in common with it. A stranger has none.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeSet,
     time::{Duration, Instant},
 };
 
@@ -21,7 +21,7 @@ use crate::{
         relay::wire::{Listed, MAX_PEERS, News},
         tcp,
     },
-    util::time::now_ms,
+    util::{sorted_map::SortedMap, time::now_ms},
 };
 
 /// How many nodes may be connected without having been welcomed, and for how long.
@@ -35,8 +35,8 @@ pub(super) struct Connection {
 
 #[derive(Default)]
 pub(super) struct Rendezvous {
-    nodes: BTreeMap<PeerId, ConnectedNode>,
-    by_tag: BTreeMap<Tag, BTreeSet<PeerId>>,
+    nodes: SortedMap<PeerId, ConnectedNode>,
+    by_tag: SortedMap<Tag, BTreeSet<PeerId>>,
     /// The nodes whose peers or own addresses have changed.
     changed: BTreeSet<PeerId>,
 }

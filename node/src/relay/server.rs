@@ -1,7 +1,7 @@
 //! The relay's task. It owns the swarm, and never waits for the disk.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeSet,
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -38,7 +38,7 @@ use crate::{
         },
         tcp,
     },
-    util::time::ticker,
+    util::{sorted_map::SortedMap, time::ticker},
 };
 
 /// How many requests for mail may wait for the disk.
@@ -68,9 +68,9 @@ pub(super) struct Server {
     /// The nodes that have shown the token. The swarm reads this, to refuse circuits to all others.
     served: watch::Sender<BTreeSet<PeerId>>,
     /// Each node's open `Request::Wait`, and when it came. It is answered once there is news, or after [`LONGEST_WAIT`].
-    waiting: BTreeMap<PeerId, (Instant, Channel)>,
+    waiting: SortedMap<PeerId, (Instant, Channel)>,
     /// The number of circuits from one node to another. It keeps the metrics right if libp2p reports an end twice.
-    circuits: BTreeMap<(PeerId, PeerId), u64>,
+    circuits: SortedMap<(PeerId, PeerId), u64>,
     disk_jobs: FuturesUnordered<BoxFuture<'static, DiskResult>>,
     file_jobs: FuturesUnordered<BoxFuture<'static, DiskResult>>,
     /// Limits the parts that are sent. The transport limits only what is received.
@@ -129,8 +129,8 @@ impl Server {
             teardown,
             rendezvous: Rendezvous::default(),
             served,
-            waiting: BTreeMap::new(),
-            circuits: BTreeMap::new(),
+            waiting: SortedMap::new(),
+            circuits: SortedMap::new(),
             disk_jobs: FuturesUnordered::new(),
             file_jobs: FuturesUnordered::new(),
             fetch_bandwidth,
@@ -298,7 +298,8 @@ impl Server {
                 self.shared.metrics.send_modify(|metrics| metrics.circuits += 1);
             }
             CircuitEvent::CircuitClosed { src_peer_id, dst_peer_id, .. } => {
-                if let Some((pair, count)) = self.circuits.remove_entry(&(src_peer_id, dst_peer_id)) {
+                let pair = (src_peer_id, dst_peer_id);
+                if let Some(count) = self.circuits.remove(&pair) {
                     if count > 1 {
                         self.circuits.insert(pair, count - 1);
                     }

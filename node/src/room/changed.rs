@@ -1,12 +1,11 @@
 //! How rooms tell the file service and the inbox that they have changed.
 
-use std::{
-    collections::BTreeMap,
-    sync::{Mutex, PoisonError},
-};
+use std::sync::{Mutex, PoisonError};
 
 use distchat_crdt::Topic;
 use tokio::sync::Notify;
+
+use crate::util::sorted_map::SortedMap;
 
 /// What may have happened to the files of a room.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -20,7 +19,7 @@ pub(crate) enum FileChange {
 /// The rooms that a service has to look at, each with its greatest change. Bounded by the number of rooms.
 #[derive(Debug)]
 pub(crate) struct ChangedRooms<Change> {
-    rooms: Mutex<BTreeMap<Topic, Change>>,
+    rooms: Mutex<SortedMap<Topic, Change>>,
     changed: Notify,
 }
 
@@ -33,12 +32,13 @@ impl<Change> Default for ChangedRooms<Change> {
 impl<Change: Copy + Ord> ChangedRooms<Change> {
     pub(crate) fn mark(&self, topic: Topic, change: Change) {
         let mut rooms = self.rooms.lock().unwrap_or_else(PoisonError::into_inner);
-        rooms.entry(topic).and_modify(|known| *known = change.max(*known)).or_insert(change);
+        let known = rooms.entry(topic).or_insert(change);
+        *known = change.max(*known);
         self.changed.notify_one();
     }
 
     /// Waits until rooms are marked, and takes their marks.
-    pub(crate) async fn take(&self) -> BTreeMap<Topic, Change> {
+    pub(crate) async fn take(&self) -> SortedMap<Topic, Change> {
         self.changed.notified().await;
         std::mem::take(&mut self.rooms.lock().unwrap_or_else(PoisonError::into_inner))
     }

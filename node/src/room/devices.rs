@@ -2,17 +2,16 @@
 //!
 //! A conversation lets a peer with the user's key enter only if it is such a device.
 
-use std::{
-    collections::BTreeMap,
-    sync::{
-        Mutex, MutexGuard, PoisonError,
-        atomic::{AtomicBool, Ordering},
-    },
+use std::sync::{
+    Mutex, MutexGuard, PoisonError,
+    atomic::{AtomicBool, Ordering},
 };
 
 use distchat_crdt::DeviceId;
 use libp2p::PeerId;
 use tokio::sync::{Notify, watch};
+
+use crate::util::sorted_map::SortedMap;
 
 /// A connected peer with the user's key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,7 +37,7 @@ pub(crate) struct OwnPeers {
     pub(crate) readiness: watch::Sender<Readiness>,
     /// Posts take this lock while they wait for the other devices, and so keep their order.
     pub(super) posting: tokio::sync::Mutex<()>,
-    peers: Mutex<BTreeMap<PeerId, OwnPeer>>,
+    peers: Mutex<SortedMap<PeerId, OwnPeer>>,
     are_several: AtomicBool,
     /// Whether the profile has just been restored or copied.
     pub(crate) is_fresh_copy: AtomicBool,
@@ -64,7 +63,7 @@ impl OwnPeers {
         })
     }
 
-    pub(crate) fn all(&self) -> BTreeMap<PeerId, OwnPeer> {
+    pub(crate) fn all(&self) -> SortedMap<PeerId, OwnPeer> {
         self.lock().clone()
     }
 
@@ -106,7 +105,7 @@ impl OwnPeers {
     }
 
     // The map is consistent at any time, so a poisoned lock can be used.
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<PeerId, OwnPeer>> {
+    fn lock(&self) -> MutexGuard<'_, SortedMap<PeerId, OwnPeer>> {
         self.peers.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -28,13 +28,13 @@ use crate::{
         error::RoomError,
         event::{FingerprintInfo, Member, RoomInfo, RoomState},
     },
-    util::time::now_ms,
+    util::{sorted_map::SortedMap, time::now_ms},
 };
 
 /// What the slot of a room with several parts has in addition.
 #[derive(Default)]
 pub(super) struct Series {
-    pub(super) periods: watch::Sender<BTreeMap<Period, Arc<Slot>>>,
+    pub(super) periods: watch::Sender<SortedMap<Period, Arc<Slot>>>,
     /// Held while a post is routed, so that posts keep their order.
     pub(super) routing: tokio::sync::Mutex<Routing>,
     /// System time minus monotonic time, as of the last post. If it changes, somebody has set the clock.

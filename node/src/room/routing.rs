@@ -4,7 +4,7 @@
 //! which removed members still read.
 
 use std::{
-    collections::{BTreeMap, HashMap},
+    collections::HashMap,
     pin::pin,
     sync::{Arc, atomic::Ordering},
     time::Duration,
@@ -24,7 +24,7 @@ use crate::{
         kinds::KindRole,
         post::PostToken,
     },
-    util::time::now_ms,
+    util::{sorted_map::SortedMap, time::now_ms},
 };
 
 /// How long a post waits for its period to be opened, after the clock has jumped.
@@ -100,7 +100,7 @@ impl Room {
                  wrong one";
             return Err(self.slot.refusal_error(why.to_owned()));
         }
-        let current = |periods: &BTreeMap<Period, Arc<Slot>>| periods.get(&lifetime.period_at(now_ms())).cloned();
+        let current = |periods: &SortedMap<Period, Arc<Slot>>| periods.get(&lifetime.period_at(now_ms())).cloned();
         if let Some(slot) = current(&series.periods.borrow()) {
             return Ok(self.part(slot));
         }

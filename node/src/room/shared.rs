@@ -1,7 +1,6 @@
 //! What all rooms of a node share.
 
 use std::{
-    collections::BTreeMap,
     sync::{Arc, Mutex, OnceLock, PoisonError, Weak, atomic::AtomicBool},
     time::Duration,
 };
@@ -23,6 +22,7 @@ use crate::{
     store::{PeriodStores, Store},
     util::{
         saved::Saved,
+        sorted_map::SortedMap,
         time::{now_ms, since_boot},
     },
 };
@@ -41,7 +41,7 @@ pub(crate) struct RoomContext {
     pub(crate) epoch: Instant,
     pub(crate) clock_warnings: Mutex<ClockWarnings>,
     /// The authors of the connected peers, as far as proven in any room.
-    pub(crate) proven: Mutex<BTreeMap<libp2p::PeerId, AuthorId>>,
+    pub(crate) proven: Mutex<SortedMap<libp2p::PeerId, AuthorId>>,
     /// The user's name, joined rooms, reading positions and mutes.
     pub(crate) state: Saved<StoredState>,
     /// The display name that derives from the profile's name.

@@ -13,7 +13,7 @@
 //! changed.
 
 use std::{
-    collections::{BTreeMap, VecDeque},
+    collections::VecDeque,
     sync::{
         Arc, Mutex, MutexGuard, PoisonError, Weak,
         atomic::{AtomicUsize, Ordering},
@@ -32,7 +32,11 @@ use super::{
     slot::{RoomMailbox, Slot},
     task::peer_of,
 };
-use crate::{net::RoomWaker, store::Frontier, util::time::now_ms};
+use crate::{
+    net::RoomWaker,
+    store::Frontier,
+    util::{sorted_map::SortedMap, time::now_ms},
+};
 
 /// How many rooms may be awake before any sleeps. With fewer, sleeping does not pay.
 const KEPT_AWAKE: usize = 64;
@@ -73,7 +77,7 @@ impl Asleep {
 pub(crate) struct Resumed {
     pub(super) clocks: Clocks,
     /// The fingerprint at which each peer was last found to hold the same messages.
-    pub(super) synced: BTreeMap<Peer, Fingerprint>,
+    pub(super) synced: SortedMap<Peer, Fingerprint>,
     pub(super) frontier: Option<Frontier>,
 }
 

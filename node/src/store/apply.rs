@@ -16,9 +16,10 @@ use super::{
     rows::{NO_VOUCHED_SEQ, at},
     size, tokens,
 };
+use crate::util::sorted_map::SortedMap;
 
 /// What a transaction adds to the checksums of each room.
-type ChecksumChanges = BTreeMap<RoomNo, Checksums>;
+type ChecksumChanges = SortedMap<RoomNo, Checksums>;
 
 /// Writes the jobs in the order given. The caller provides the transaction.
 pub(super) fn apply<'a>(conn: &Connection, jobs: impl Iterator<Item = &'a CommitJob>) -> Result<(), StoreError> {

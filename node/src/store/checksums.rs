@@ -6,12 +6,11 @@
 //! were altered, lost or duplicated by anything but this program, the sum differs. This does not protect against
 //! deliberate forgery: whoever can write the file can write the checksums, too.
 
-use std::collections::BTreeMap;
-
 use distchat_crdt::{AuthorId, Claim, Key};
 use rusqlite::{Connection, OptionalExtension, params};
 
 use crate::store::{RoomNo, error::StoreError};
+use crate::util::sorted_map::SortedMap;
 
 /// A room's checksums, or what a transaction adds to them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -112,7 +111,7 @@ pub(crate) fn write(conn: &Connection, room: RoomNo, sums: Checksums) -> Result<
 }
 
 /// Adds the changes of a transaction. A room without checksums stays without them, because it has yet to be judged.
-pub(crate) fn add(conn: &Connection, changes: BTreeMap<RoomNo, Checksums>) -> Result<(), StoreError> {
+pub(crate) fn add(conn: &Connection, changes: SortedMap<RoomNo, Checksums>) -> Result<(), StoreError> {
     for (room, change) in changes {
         if change != Checksums::default()
             && let Some(sums) = read(conn, room)?

@@ -3,10 +3,7 @@
 //!
 //! If the account's file is lost, or older than the history, the copy still has every entry that the history has seen.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-};
+use std::{collections::BTreeSet, sync::Arc};
 
 use distchat_crdt::{
     AuthorId, Key, RoomName, Timestamp, Topic,
@@ -29,6 +26,7 @@ use crate::model::{
         titles::{self, MAX_TITLE_BYTES},
     },
 };
+use crate::util::sorted_map::SortedMap;
 
 /// How many of a room's *added* messages are read: the oldest.
 const MAX_ADDITIONS: usize = 2048;
@@ -66,7 +64,7 @@ pub(crate) struct Addition {
 pub(crate) type Filter = Arc<dyn Fn(AuthorId, Timestamp, u64) -> bool + Send + Sync>;
 
 #[derive(Clone, Default)]
-pub(super) struct Filters(watch::Sender<BTreeMap<RoomNo, Filter>>);
+pub(super) struct Filters(watch::Sender<SortedMap<RoomNo, Filter>>);
 
 impl Filters {
     fn set(&self, room: RoomNo, filter: Option<Filter>) {
@@ -123,11 +121,11 @@ impl Store {
         &self,
         roster: Roster,
         horizon: Timestamp,
-    ) -> Result<BTreeMap<Topic, String>, StoreError> {
+    ) -> Result<SortedMap<Topic, String>, StoreError> {
         let suspects = self.shared.suspects.clone();
         self.on_reader(move |conn| {
             let mut find_room = conn.prepare_cached("SELECT no FROM room WHERE name = ?")?;
-            let mut found = BTreeMap::new();
+            let mut found = SortedMap::new();
             for room in &roster.team().rooms {
                 let number = find_room.query_row([room.name.as_str()], |row| row.get(0)).optional()?;
                 let Some(number) = number else { continue };
@@ -216,14 +214,14 @@ impl Store {
     }
 
     /// Returns the entries of each team, parents first.
-    pub(crate) async fn rosters(&self) -> Result<BTreeMap<TeamId, Vec<Entry>>, StoreError> {
+    pub(crate) async fn rosters(&self) -> Result<SortedMap<TeamId, Vec<Entry>>, StoreError> {
         self.on_reader(|conn| {
             let rows: Vec<_> = collect(conn, "SELECT team, bytes FROM roster ORDER BY no", [], |row| {
                 let team = row.get(0).ok().map(TeamId);
                 let bytes = row.get_ref(1)?.as_blob().unwrap_or_default();
                 Ok(team.zip(Entry::decode(bytes)))
             })?;
-            let mut rosters = BTreeMap::<_, Vec<_>>::new();
+            let mut rosters = SortedMap::<_, Vec<_>>::new();
             for (team, entry) in rows.into_iter().flatten() {
                 rosters.entry(team).or_default().push(entry);
             }

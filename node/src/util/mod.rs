@@ -6,5 +6,6 @@ pub(crate) mod poller;
 pub(crate) mod private;
 pub mod restart;
 pub(crate) mod saved;
+pub(crate) mod sorted_map;
 pub(crate) mod time;
 pub(crate) mod token_bucket;

@@ -7,18 +7,19 @@ use std::{
     path::PathBuf,
 };
 
-use distchat_tests::{Chat, Finished, Launch, Machine, PATIENCE, clock::Clock, is, skip};
-use serde_json::{Value, json};
-
-use crate::{
-    cli::daemon::RawSocket,
-    files::eventually,
-    private::{
-        removal::{invitation, members, offline},
-        run, wait_event,
+use distchat_tests::{
+    Chat, Finished, Launch, Machine, PATIENCE,
+    clock::Clock,
+    helpers::{
+        command::{attempt, find_line, offline, run},
+        disk::is_on_disk,
+        private::{invitation, members},
+        socket::RawSocket,
+        wait::{eventually, wait_event},
     },
-    years::{attempt, is_on_disk, line},
+    is, skip,
 };
+use serde_json::{Value, json};
 
 const NOTHING: [&str; 0] = [];
 
@@ -183,7 +184,7 @@ fn cursor_and_token_follow_a_removal() {
     let mut texts = reader.read(&[]);
     wait_event(&bob, "invited");
     bob.ask("/accept p/team", "joined");
-    eventually("it is shown", || line(ann.launch(), "p/team", "zqstraggler").is_some());
+    eventually("it is shown", || find_line(ann.launch(), "p/team", "zqstraggler").is_some());
     texts.extend(reader.read(&[]));
     assert_eq!(texts, ["answer", "new room", "zqstraggler"]);
 }

@@ -5,13 +5,16 @@ use std::{
     process::{Child, Command},
 };
 
-use distchat_tests::{Chat, Machine, binary::workspace, is, skip};
-
-use crate::{
-    files::eventually,
-    private::{greet, removal::offline, run, team, wait_event},
-    team::{GENERAL, create_team},
-    years::whole_history,
+use distchat_tests::{
+    Chat, Machine,
+    binary::workspace,
+    helpers::{
+        command::{offline, run, whole_history},
+        private::create_private_team,
+        team::{GENERAL, create_team},
+        wait::{eventually, greet, wait_event},
+    },
+    is, skip,
 };
 
 /// Dropping it kills the bot.
@@ -35,7 +38,7 @@ fn answers_each_command_once(language: &str, interpreter: &str, file: &str, room
     if room == GENERAL {
         create_team(&chats.each_ref(), "");
     } else {
-        team(&chats.each_ref());
+        create_private_team(&chats.each_ref());
         greet(&chats.each_ref());
     }
     let [ann, mut bob, mut eve, mut daemon] = chats;

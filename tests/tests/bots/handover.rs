@@ -1,12 +1,16 @@
 //! A daemon gets the node from the program that runs it meanwhile.
 
-use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
-use std::{thread, time::Duration};
+use std::{
+    sync::mpsc::{self, Receiver, RecvTimeoutError},
+    thread,
+    time::Duration,
+};
 
-use distchat_tests::{Chat, Machine, PATIENCE, is};
-
-use crate::cli::daemon::RawSocket;
-use crate::private::{team, texts};
+use distchat_tests::{
+    Chat, Machine, PATIENCE,
+    helpers::{chats::pair, command::texts, private::create_private_team, socket::RawSocket},
+    is,
+};
 
 /// Lets the chats say numbers in turn, until the sender of `stop` is dropped. Returns what they said.
 fn talk_until_stopped(chats: [&Chat; 2], stop: &Receiver<()>) -> Vec<String> {
@@ -24,8 +28,8 @@ fn talk_until_stopped(chats: [&Chat; 2], stop: &Receiver<()>) -> Vec<String> {
 #[ignore = "slow"]
 fn daemon_gets_the_node_back_and_no_line_is_lost_or_doubled() {
     let machine = Machine::loopback();
-    let (mut first, bob) = crate::common::pair(&machine, &["general"]);
-    team(&[&bob, &first]);
+    let (mut first, bob) = pair(&machine, &["general"]);
+    create_private_team(&[&bob, &first]);
     first.stop();
     let ann = machine.chat("ann");
     let tail = Chat::start(ann.clone().options(["tail", "p/team", "-f"]));

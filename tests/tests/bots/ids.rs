@@ -1,10 +1,15 @@
 //! A bot on the socket: ids in place of keys, and the messages of strangers.
 
-use distchat_tests::Machine;
+use distchat_tests::{
+    Machine,
+    helpers::{
+        chats::pair,
+        command::{run, texts},
+        socket::RawSocket,
+        wait::greet,
+    },
+};
 use serde_json::{Value, json};
-
-use crate::cli::daemon::RawSocket;
-use crate::private::{greet, run};
 
 fn ask(raw: &mut RawSocket, room: &str, mut request: Value) -> Value {
     request["id"] = 1.into();
@@ -77,7 +82,7 @@ fn id_stands_for_a_key_and_a_wrong_time_is_refused() {
 #[test]
 fn messages_of_a_request_are_marked_until_it_is_accepted() {
     let machine = Machine::loopback();
-    let (ann, bob) = crate::common::pair(&machine, &["general"]);
+    let (ann, bob) = pair(&machine, &["general"]);
     greet(&[&ann, &bob]);
     let mut watchers =
         [(false, "/update/event/message/message"), (true, "/update/line/change/added")].map(|(lines, at)| {
@@ -98,7 +103,7 @@ fn messages_of_a_request_are_marked_until_it_is_accepted() {
             ask(raw, room, json!({"do": "lines", "page": {"newest": 1}}))["answer"]["lines"][0]["request"],
             mark
         );
-        assert_eq!(crate::private::texts(ann.launch(), room).last().unwrap(), text);
+        assert_eq!(texts(ann.launch(), room).last().unwrap(), text);
         raw.ask(json!({"id": 1, "do": "allow", "author": bob.author()}));
     }
 }

@@ -2,10 +2,13 @@
 
 use std::{fs, process::Command};
 
-use distchat_tests::{Chat, Machine, PATIENCE, binary::workspace, skip};
+use distchat_tests::{
+    Chat, Machine, PATIENCE,
+    binary::workspace,
+    helpers::{command::run, wait::eventually},
+    skip,
+};
 use serde_json::json;
-
-use crate::{files::eventually, private::run};
 
 /// How the guide's shell bot of release 0.6 recognises its command.
 const RELEASED_PATTERN: &str = "*'> !date'";

@@ -1,8 +1,9 @@
 //! Which message a script means if it names none, when some of its profile's messages are a bot's.
 
-use distchat_tests::Machine;
-
-use crate::private::{run, texts};
+use distchat_tests::{
+    Machine,
+    helpers::command::{run, texts},
+};
 
 #[test]
 fn script_changes_its_own_latest_message_or_none() {

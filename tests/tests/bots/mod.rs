@@ -6,5 +6,8 @@ mod handover;
 mod ids;
 mod impersonation;
 mod latest;
+mod prompts;
+mod requests;
 mod shown;
 mod start;
+mod webhooks;

@@ -3,10 +3,12 @@
 use std::fs;
 
 use distchat_node::{BotName, Concern, Key, Node, NotifyLevel, Page, Post, StateChange, Update};
-use distchat_tests::{Browser, Machine, PATIENCE, skip};
+use distchat_tests::{
+    Browser, Machine, PATIENCE,
+    helpers::{command::run, devices::link, page::Server, wait::eventually},
+    skip,
+};
 use serde_json::{Value, json};
-
-use crate::{devices::link, files::eventually, private::run, web::Server};
 
 #[tokio::test]
 async fn own_bot_is_judged_like_another_author() {

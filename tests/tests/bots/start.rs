@@ -1,15 +1,17 @@
 //! What arrives while a node starts.
 
-use distchat_tests::{Chat, Machine, is};
+use distchat_tests::{
+    Chat, Machine,
+    helpers::{chats::pair, socket::RawSocket},
+    is,
+};
 use serde_json::json;
-
-use crate::cli::daemon::RawSocket;
 
 #[test]
 #[ignore = "slow"]
 fn lines_that_arrive_during_the_start_are_printed_once() {
     let machine = Machine::loopback();
-    let (mut ann, bob) = crate::common::pair(&machine, &["general"]);
+    let (mut ann, bob) = pair(&machine, &["general"]);
     let (mut at_ann, _) = RawSocket::attach(ann.launch());
     let (mut at_bob, _) = RawSocket::attach(bob.launch());
     let rooms: Vec<_> = (0..8).map(|n| format!("p/r{n}")).collect();

@@ -11,16 +11,15 @@ use std::{
 use distchat_tests::{
     Chat, Finished, Key, Launch, Machine, PATIENCE, Screen, Terminal,
     binary::workspace,
+    helpers::{
+        screen::{SIZE, enter, sit, stop},
+        wait::ask_until,
+    },
     is, is_room,
     skip::{lan_or_skip, program_or_skip},
 };
 use rustix::process::{Pid, Signal, kill_process_group};
 use serde_json::{Value, json};
-
-use crate::{
-    common::ask_until,
-    tui::{SIZE, enter, sit, stop},
-};
 
 /// Exit codes; see `distchat --help`.
 const USAGE: i32 = 2;

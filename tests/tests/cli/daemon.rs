@@ -3,18 +3,20 @@
 use std::{
     fs,
     io::{BufRead, BufReader, Write},
-    os::unix::{
-        fs::PermissionsExt,
-        net::{UnixListener, UnixStream},
-    },
+    os::unix::{fs::PermissionsExt, net::UnixListener},
     thread,
     time::Instant,
 };
 
-use distchat_tests::{Chat, Key, Launch, Machine, PATIENCE, Terminal, gauge, is, is_room};
+use distchat_tests::{
+    Chat, Key, Launch, Machine, PATIENCE, Terminal, gauge,
+    helpers::{
+        screen::{SIZE, enter, wait_typed},
+        socket::RawSocket,
+    },
+    is, is_room,
+};
 use serde_json::{Value, json};
-
-use crate::tui::{SIZE, enter, wait_typed};
 
 const IN_USE: i32 = 3;
 
@@ -497,68 +499,6 @@ fn concurrent_scripts_post_everything_in_order() {
 fn listen(launch: &Launch) -> UnixListener {
     fs::create_dir_all(launch.profile_dir()).unwrap();
     UnixListener::bind(launch.profile_dir().join("socket")).unwrap()
-}
-
-/// One end of a connection on a profile's socket. It speaks the protocol without any of our code.
-pub(crate) struct RawSocket(BufReader<UnixStream>);
-
-impl RawSocket {
-    pub(crate) fn attach(launch: &Launch) -> (Self, Value) {
-        let stream = UnixStream::connect(launch.profile_dir().join("socket")).unwrap();
-        stream.set_read_timeout(Some(PATIENCE)).unwrap();
-        let mut raw = Self(BufReader::new(stream));
-        let hello = raw.line().unwrap();
-        (raw, hello)
-    }
-
-    /// Accepts a client, as a node without rooms.
-    fn serve(listener: &UnixListener) -> Self {
-        let (stream, _) = listener.accept().unwrap();
-        let mut raw = Self(BufReader::new(stream));
-        let state = json!({"peer_id": "", "rooms": [], "peers": [], "listen": []});
-        let hello = json!({
-            "distchat": 1, "version": "", "face": "daemon", "pid": 4711, "author": "0".repeat(64), "profile": "ann",
-            "directory": null, "warnings": [], "state": state,
-        });
-        raw.say(&hello.to_string());
-        raw
-    }
-
-    fn answer(&mut self, asked: &Value, kind: &str, answer: Value) {
-        self.say(&json!({"id": asked["id"], kind: answer}).to_string());
-    }
-
-    fn line(&mut self) -> Option<Value> {
-        let mut line = String::new();
-        self.0.read_line(&mut line).unwrap();
-        if line.is_empty() {
-            return None;
-        }
-        Some(serde_json::from_str(&line).unwrap())
-    }
-
-    pub(crate) fn say(&mut self, line: &str) {
-        self.0.get_mut().write_all(format!("{line}\n").as_bytes()).unwrap();
-    }
-
-    pub(crate) fn ask(&mut self, question: Value) -> Value {
-        self.say(&question.to_string());
-        self.until(|line| line["id"] == question["id"])
-    }
-
-    /// Reads lines up to the first one that `wanted` accepts, and returns it.
-    #[track_caller]
-    pub(crate) fn until(&mut self, wanted: impl Fn(&Value) -> bool) -> Value {
-        let start = Instant::now();
-        let mut last = Value::Null;
-        while start.elapsed() < PATIENCE {
-            last = self.line().expect("more to read");
-            if wanted(&last) {
-                return last;
-            }
-        }
-        panic!("it does not come; the last: {last}");
-    }
 }
 
 #[test]

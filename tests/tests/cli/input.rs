@@ -3,11 +3,13 @@
 use distchat_tests::{
     Chat, Machine, PATIENCE,
     converge::{converged, reported},
+    helpers::{
+        chats::{pair, texts},
+        command::objects,
+    },
     is,
 };
 use serde_json::Value;
-
-use crate::common::{pair, texts};
 
 /// The longest message, in bytes.
 const MAX_MESSAGE_BYTES: usize = 16_384;
@@ -56,7 +58,7 @@ fn send_reads_latin1_and_reports_it() {
     let ann = Machine::loopback().chat("ann").options(["--linger", "0"]);
     for command in [&["send", "general"][..], &["send", "general", "--lines"]] {
         let finished = ann.clone().options(command).run(b"Gr\xfc\xdfe\n");
-        let printed = crate::common::objects(&finished);
+        let printed = objects(&finished);
         assert_eq!(printed[0]["code"], "not-utf8");
         assert_eq!(printed[1]["text"], "Grüße");
     }

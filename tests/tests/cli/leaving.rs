@@ -2,9 +2,11 @@
 
 use std::fs;
 
-use distchat_tests::{Chat, Machine, PATIENCE, is, is_message};
-
-use crate::common::{pair, texts};
+use distchat_tests::{
+    Chat, Machine, PATIENCE,
+    helpers::chats::{pair, texts},
+    is, is_message,
+};
 
 #[test]
 fn lone_node_exits_after_its_timeout() {

@@ -7,10 +7,12 @@ use std::{
     time::{Duration, Instant},
 };
 
-use distchat_tests::{Chat, Machine, PATIENCE, gauge, is, is_room};
+use distchat_tests::{
+    Chat, Machine, PATIENCE, gauge,
+    helpers::{budget::memory, chats::heavy, wait::ask_until},
+    is, is_room,
+};
 use rand::{SeedableRng, rngs::StdRng, seq::SliceRandom};
-
-use crate::common::{ask_until, heavy};
 
 /// More rooms than older versions name to a peer.
 const MANY: usize = 1200;
@@ -105,7 +107,7 @@ fn messages_arrive_in_sleeping_rooms() {
     wait_all_synced(&bob, MANY);
     for chat in [&ann, &bob] {
         let grown = gauge::rss(chat.pid()).saturating_sub(memory_with_one_room);
-        let limit = crate::budget::memory(MANY as u64 * BYTES_A_ROOM + AWAKE);
+        let limit = memory(MANY as u64 * BYTES_A_ROOM + AWAKE);
         eprintln!("{MANY} rooms take {} KiB", grown / 1024);
         assert!(grown < limit, "{MANY} rooms take {} KiB", grown / 1024);
     }

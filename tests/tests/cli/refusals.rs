@@ -15,7 +15,6 @@ const IN_USE: i32 = 3;
 const KEY: i32 = 4;
 const STORE: i32 = 5;
 const NETWORK: i32 = 6;
-
 /// Where SQLite's file format stores the number that PRAGMA user_version sets, most significant byte first.
 const USER_VERSION: std::ops::Range<usize> = 60..64;
 

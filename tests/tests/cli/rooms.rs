@@ -2,9 +2,15 @@
 
 use std::{collections::BTreeSet, thread, time::Duration};
 
-use distchat_tests::{Chat, Machine, Mark, PATIENCE, converge::converged, is, is_message, is_room, transcript};
-
-use crate::common::{pair, post, texts, wait_reported};
+use distchat_tests::{
+    Chat, Machine, Mark, PATIENCE,
+    converge::converged,
+    helpers::{
+        chats::{pair, post, texts},
+        wait::wait_reported,
+    },
+    is, is_message, is_room, transcript,
+};
 
 #[test]
 fn default_room_is_the_lobby() {

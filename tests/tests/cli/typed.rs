@@ -1,8 +1,12 @@
 //! Values and codes as people type and paste them.
 
-use distchat_tests::{Chat, Machine, PATIENCE};
-
-use crate::private::{author, run, wait_event};
+use distchat_tests::{
+    Chat, Machine, PATIENCE,
+    helpers::{
+        command::{author, run},
+        wait::wait_event,
+    },
+};
 
 #[test]
 fn options_and_slash_commands_take_typed_units() {

@@ -1,17 +1,14 @@
 //! A profile that was copied.
 
-use distchat_tests::{Chat, PATIENCE, is_message, skip};
-
-use super::{command, copy_profile, link};
-use crate::{common::talk, private::run};
-
-pub(crate) fn wait_clone(chat: &Chat) -> String {
-    let warning = chat.wait_for("the warning", PATIENCE, |event| event["code"] == "clone");
-    assert!(warning["message"].as_str().unwrap().contains("distchat retire"), "{warning}");
-    let list = chat.ask("/devices", "devices");
-    let clone = list["devices"].as_array().unwrap().iter().find(|device| device["kind"] == "clone").unwrap();
-    clone["id"].as_str().unwrap()[..8].to_owned()
-}
+use distchat_tests::{
+    helpers::{
+        chats::talk,
+        command::{command, run},
+        devices::{copy_profile, link, wait_clone},
+        wait::ask_until,
+    },
+    is_message, skip,
+};
 
 #[test]
 #[ignore = "slow"]
@@ -41,7 +38,7 @@ fn clone_is_reported_and_gets_no_notes_until_both_accept() {
         assert!(!two.events().iter().any(|event| is_message(event, "a note")));
         // The first side has taken a new id if both had the same.
         let wanted = one.ask("/devices", "devices")["devices"][0]["id"].as_str().unwrap().to_owned();
-        crate::common::ask_until(&two, "/devices", "devices", |list| list.to_string().contains(&wanted));
+        ask_until(&two, "/devices", "devices", |list| list.to_string().contains(&wanted));
         two.ask(&format!("/devices accept {wanted}"), "device_accepted");
         two.wait_text("a note");
         assert!(!two.ask("/devices", "devices").to_string().contains("clone"));

@@ -2,13 +2,15 @@
 
 use std::time::Duration;
 
-use distchat_tests::{Chat, Key, Machine, PATIENCE, skip};
-
-use super::{command, link};
-use crate::{
-    private::{author, run},
-    state::page,
-    tui::{SIZE, enter, rings, sit, stop, wait_company, wait_gone, wait_room},
+use distchat_tests::{
+    Chat, Key, Machine, PATIENCE,
+    helpers::{
+        command::{author, command, run},
+        devices::link,
+        page::open_page,
+        screen::{SIZE, enter, rings, sit, stop, wait_company, wait_gone, wait_room},
+    },
+    skip,
 };
 
 #[test]
@@ -103,7 +105,7 @@ fn page_links_a_device_and_lists_it() {
     let machine = Machine::loopback();
     let desk = machine.chat("ann").room("general");
     let laptop = machine.chat("laptop");
-    let (_server, mut page) = page(&machine, desk.clone());
+    let (_server, mut page) = open_page(&machine, desk.clone());
     page.click("Settings");
     page.click("Devices");
     page.click_containing("Link another device");

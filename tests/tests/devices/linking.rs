@@ -2,10 +2,18 @@
 
 use std::time::Duration;
 
-use distchat_tests::{Chat, Launch, Machine, PATIENCE, skip};
+use distchat_tests::{
+    Chat, Launch, Machine, PATIENCE,
+    helpers::{
+        command::{author, command, run, texts},
+        devices::{link, offer},
+        random::Random,
+        wait::wait_event,
+    },
+    skip,
+};
 
-use super::{assert_fails, command, link, offer};
-use crate::private::{author, run, texts, wait_event};
+use super::assert_fails;
 
 fn device_count(launch: &Launch) -> usize {
     run(launch, &["--linger", "0", "devices"])[0]["devices"].as_array().unwrap().len()
@@ -67,7 +75,7 @@ fn used_profile_keeps_its_key() {
 fn kill_of_either_side_leaves_a_device_or_an_unused_profile() {
     let Some(lan) = skip::lan_or_skip(2) else { return };
     let old = lan.host(0).chat("ann");
-    let mut rng = crate::random::Random::new();
+    let mut rng = Random::seeded();
     run(&old, &["--linger", "0", "send", "general", "before"]);
     for round in 0..6 {
         let new = lan.host(1).chat(&format!("new{round}"));

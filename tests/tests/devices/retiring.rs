@@ -1,13 +1,18 @@
 //! After a device is lost.
 
-use distchat_tests::{Chat, Machine, PATIENCE, is, is_message, skip};
-
-use super::{assert_fails, command, copy_profile, sharing::scene, wait_open};
-use crate::{
-    common::ask_until,
-    private::{author, greet, room_of, run, team, texts, wait_event},
-    tui::{SIZE, sit, stop},
+use distchat_tests::{
+    Chat, Machine, PATIENCE,
+    helpers::{
+        command::{author, command, run, texts},
+        devices::copy_profile,
+        private::create_private_team,
+        screen::{SIZE, sit, stop},
+        wait::{ask_until, greet, room_of, wait_event, wait_open},
+    },
+    is, is_message, skip,
 };
+
+use super::{assert_fails, sharing::scene};
 
 #[test]
 #[ignore = "slow"]
@@ -18,7 +23,7 @@ fn contacts_leave_the_old_key_and_see_a_rival_claim() {
     bob.ask("/unblock ann", "contact");
     desk.send("/msg bob direct");
     bob.wait_text("direct");
-    team(&[&desk, &bob]);
+    create_private_team(&[&desk, &bob]);
     greet(&[&desk, &bob]);
     wait_open(&stolen, "p/team");
     stolen.stop();

@@ -1,11 +1,14 @@
 //! What linked devices share.
 
-use distchat_tests::{Chat, Lan, PATIENCE, is, skip};
-
-use super::{command, link, wait_open, wait_standing};
-use crate::{
-    common::ask_until,
-    private::{greet, room_of, run, team, texts, wait_event},
+use distchat_tests::{
+    Chat, Lan, PATIENCE,
+    helpers::{
+        command::{command, run, texts},
+        devices::{link, wait_standing},
+        private::create_private_team,
+        wait::{ask_until, greet, room_of, wait_event, wait_open},
+    },
+    is, skip,
 };
 
 /// Returns Ann's desk and laptop, and Bob, who have all met in `general`.
@@ -64,7 +67,7 @@ fn new_device_has_rooms_conversations_notes_and_files() {
         [(0, "ann"), (2, "bob")].map(|(host, name)| lan.host(host).chat(name).room("general").start());
     greet(&[&desk, &bob]);
     desk.send("/msg bob direct");
-    team(&[&desk, &bob]);
+    create_private_team(&[&desk, &bob]);
     bob.say("in the team");
     desk.wait_text("in the team");
     assert_eq!(command(desk.launch(), &["share", "dm/me", "--as", "note.txt"]).run(b"a file").code, Some(0));
@@ -89,7 +92,7 @@ fn new_device_has_rooms_conversations_notes_and_files() {
 fn devices_act_apart_and_nothing_goes_to_the_wrong_room() {
     let Some(lan) = skip::lan_or_skip(3) else { return };
     let [desk, mut laptop, bob] = scene(&lan);
-    team(&[&desk, &bob]);
+    create_private_team(&[&desk, &bob]);
     greet(&[&desk, &bob]);
     desk.ask("/private done", "joined");
     wait_open(&laptop, "p/done");

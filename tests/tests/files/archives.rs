@@ -1,15 +1,22 @@
 //! Archives that the tar library alone would misread, or read into memory.
 
-use std::{os::unix::fs::FileExt, process::Command};
+use std::{fs, os::unix::fs::FileExt, path::Path, process::Command};
 
-use distchat_tests::{Machine, skip};
+use distchat_tests::{
+    Finished, Launch, Machine,
+    helpers::{
+        command::{command, run},
+        files::{folder, path_text},
+    },
+    skip,
+};
 use tar::{Builder, EntryType, Header};
 
-use super::*;
+use super::{assert_exit, names, tree};
 
 fn extract(ann: &Launch, archive: &Path) -> Finished {
-    run(ann, &["share", "general", text(archive)]);
-    command(ann, &["get", "general", "--extract", "-o", text(&folder(ann, "in"))]).run(b"")
+    run(ann, &["share", "general", path_text(archive)]);
+    command(ann, &["get", "general", "--extract", "-o", path_text(&folder(ann, "in"))]).run(b"")
 }
 
 fn assert_sparse_file_is_named(program: &str, options: &[&str]) {
@@ -60,7 +67,7 @@ fn endless_name_is_refused_in_one_line() {
     let path = folder(&ann, "out").join("long.tar");
     let new = machine.chat("new");
     run(&ann, &["send", "general", "hello"]);
-    run(&ann, &["backup", text(&path)]);
+    run(&ann, &["backup", path_text(&path)]);
     let label = fs::read(&path).unwrap()[..1024].to_vec();
     for (kind, length, why) in [
         (EntryType::GNULongName, 40_000_000, "more than 8 MiB"),
@@ -73,7 +80,7 @@ fn endless_name_is_refused_in_one_line() {
         let extracted = extract(&ann, &path);
         assert_exit(&extracted, 2, why);
         fs::write(&path, [&label[..], &archive, &[0; 1024]].concat()).unwrap();
-        let restored = command(&new, &["restore", text(&path)]).run(b"");
+        let restored = command(&new, &["restore", path_text(&path)]).run(b"");
         assert_exit(&restored, 9, "nothing was restored");
         for finished in [extracted, restored] {
             assert_eq!(finished.stderr.len(), 1);

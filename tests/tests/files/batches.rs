@@ -1,11 +1,18 @@
 //! Saving several files, when something is wrong with one.
 
-use std::process::Command;
+use std::{fs, process::Command};
 
-use distchat_tests::Machine;
+use distchat_tests::{
+    Chat, Machine, PATIENCE,
+    helpers::{
+        chats::pair,
+        command::{command, run},
+        files::{folder, path_text},
+        wait::wait_event,
+    },
+};
 
-use super::*;
-use crate::{common::pair, private::wait_event};
+use super::{LARGE, assert_exit, get, names, share, tree, wait_file};
 
 #[test]
 #[ignore = "slow"]
@@ -22,7 +29,7 @@ fn file_without_a_holder_does_not_hold_up_those_of_its_sender() {
     ann.stop();
     bob.stop();
     let to = folder(cem.launch(), "in");
-    let mut getting = Chat::start(command(cem.launch(), &["get", "general", "--all", "-o", text(&to)]));
+    let mut getting = Chat::start(command(cem.launch(), &["get", "general", "--all", "-o", path_text(&to)]));
     wait_event(&getting, "no_holder");
     bob.restart();
     assert_eq!(wait_event(&getting, "saved")["name"], "c");
@@ -46,8 +53,8 @@ fn bad_archive_is_named_and_the_last_version_of_an_entry_counts() {
         fs::write(from.join(name), "new").unwrap();
     }
     tar(&["rf", "b.tar", "x", "z"]);
-    run(ann, &["share", "general", text(&from.join("a.tar")), text(&from.join("b.tar"))]);
-    let finished = command(ann, &["get", "general", "--all", "--extract", "-o", text(&to)]).run(b"");
+    run(ann, &["share", "general", path_text(&from.join("a.tar")), path_text(&from.join("b.tar"))]);
+    let finished = command(ann, &["get", "general", "--all", "--extract", "-o", path_text(&to)]).run(b"");
     assert_exit(&finished, 2, "1 of 2 files");
     assert!(finished.stdout.concat().contains("a.tar is not unpacked: its entry nnn"), "{finished:?}");
     assert_eq!(names(&to), ["b"]);
@@ -65,7 +72,7 @@ fn two_commands_at_once_save_each_file_once() {
     for (at, name) in files.iter().enumerate() {
         share(ann, "general", name, 500_000 + at);
     }
-    let start_getting = || Chat::start(command(ann, &["get", "general", "--all", "-o", text(&to)]));
+    let start_getting = || Chat::start(command(ann, &["get", "general", "--all", "-o", path_text(&to)]));
     for mut getting in [start_getting(), start_getting()] {
         assert_eq!(getting.wait_exit(PATIENCE).code(), Some(0));
     }

@@ -1,15 +1,22 @@
 //! Which of the user's files are shared, and what they are told.
 
-use std::{io::Write, os::unix::fs::PermissionsExt, process::Command};
+use std::{fs, io::Write, os::unix::fs::PermissionsExt, process::Command};
 
-use distchat_tests::{Key, Machine, Terminal, skip};
-
-use super::*;
-use crate::{
-    common::pair,
-    private::wait_event,
-    tui::{enter, sit},
+use distchat_tests::{
+    Chat, Key, Launch, Machine, PATIENCE, Terminal,
+    helpers::{
+        chats::pair,
+        command::{command, run},
+        files::{folder, path_text},
+        screen::{enter, sit},
+        shell::wrapped,
+        wait::{eventually, wait_event},
+    },
+    skip,
 };
+use serde_json::Value;
+
+use super::{LARGE, assert_exit, content, get, tree, wait_file};
 
 /// Returns the name and caption of each file, the oldest first.
 pub(super) fn shared(launch: &Launch) -> Vec<String> {
@@ -20,7 +27,7 @@ pub(super) fn shared(launch: &Launch) -> Vec<String> {
 
 /// Returns the files in the newest archive.
 fn archived(launch: &Launch) -> Vec<String> {
-    let saved = run(launch, &["get", "general", "-o", text(&folder(launch, "in"))]).remove(0);
+    let saved = run(launch, &["get", "general", "-o", path_text(&folder(launch, "in"))]).remove(0);
     let listed = Command::new("tar").args(["tf", saved["path"].as_str().unwrap()]).output().unwrap().stdout;
     let paths = String::from_utf8(listed).unwrap();
     let below_top_folder = paths.lines().filter_map(|path| path.split_once('/')).map(|(_top, path)| path.to_owned());
@@ -111,7 +118,10 @@ fn line_mode_stops_a_person_whose_caption_may_be_a_file() {
 fn command_gives_the_caption_to_each_file() {
     let ann = Machine::loopback().chat("ann").room("general").options(["--linger", "0"]);
     let here = tree(&ann, "here", &FILES);
-    run(&ann, &["share", "general", text(&here.join("a.txt")), text(&here.join("b.txt")), "--caption", "both"]);
+    run(
+        &ann,
+        &["share", "general", path_text(&here.join("a.txt")), path_text(&here.join("b.txt")), "--caption", "both"],
+    );
     assert_eq!(shared(&ann), ["a.txt:both", "b.txt:both"]);
 }
 
@@ -119,7 +129,7 @@ fn command_gives_the_caption_to_each_file() {
 fn command_leaves_patterns_to_the_shell() {
     let ann = Machine::loopback().chat("ann").room("general").options(["--linger", "0"]);
     let here = tree(&ann, "here", &["PRIVATE.LOG", "a.log"]);
-    assert_exit(&command(&ann, &["share", "general", text(&here.join("*.log"))]).run(b""), 2, "cannot be read");
+    assert_exit(&command(&ann, &["share", "general", path_text(&here.join("*.log"))]).run(b""), 2, "cannot be read");
 }
 
 #[test]
@@ -138,10 +148,10 @@ fn exclusions_take_names_and_paths_and_must_match() {
     let no_sub = &["a", "tax [2024].pdf"][..];
     for (path, excluded, expected) in [
         (".", "tax [2024].pdf", no_tax),
-        (".", text(&proj.join("tax [2024].pdf")), no_tax),
-        ("../proj/", text(&proj.join("*.pdf")), no_tax),
+        (".", path_text(&proj.join("tax [2024].pdf")), no_tax),
+        ("../proj/", path_text(&proj.join("*.pdf")), no_tax),
         (".", "/sub", no_sub),
-        (text(&proj), "../proj/sub/", no_sub),
+        (path_text(&proj), "../proj/sub/", no_sub),
     ] {
         assert_exit(&share(&[path, "--exclude", excluded]), 0, "excluded: ");
         assert_eq!(archived(&launch), expected, "{excluded}");
@@ -157,7 +167,7 @@ fn hidden_files_are_mentioned_and_patterns_exclude() {
     let ann = Machine::loopback().chat("ann").room("general").start();
     let launch = ann.launch();
     let proj = tree(ann.launch(), "proj", &PROJECT);
-    let share = |words: &[&str]| command(launch, &[&["share", "general", text(&proj)], words].concat()).run(b"");
+    let share = |words: &[&str]| command(launch, &[&["share", "general", path_text(&proj)], words].concat()).run(b"");
     assert_exit(&share(&[]), 0, "hidden files are included: .env, .git;");
     assert_eq!(archived(launch).len(), 7);
     assert_exit(&share(&["--exclude", ".git/", "--exclude", "*.log"]), 0, "excluded: .git, a.log, src/a.log");
@@ -179,7 +189,7 @@ fn skipping_unreadable_files_is_offered() {
     for name in ["a.log", "src"] {
         fs::set_permissions(proj.join(name), fs::Permissions::from_mode(0o000)).unwrap();
     }
-    let share = command(&launch, &["share", "general", text(&proj)]);
+    let share = command(&launch, &["share", "general", path_text(&proj)]);
     assert_exit(&share.clone().run(b""), 2, "src (permission denied); --skip-unreadable shares the rest");
     assert_exit(&share.options(["--skip-unreadable"]).run(b""), 0, "left out, since it cannot be read");
     assert_eq!(archived(&launch), [".env", ".git", ".git/config"]);
@@ -200,7 +210,7 @@ fn waiting_says_that_somebody_must_fetch() {
     let (ann, bob) = pair(&machine, &["general"]);
     let path = folder(ann.launch(), "out").join("image.iso");
     fs::write(&path, content(LARGE)).unwrap();
-    let sharing = Chat::start(command(ann.launch(), &["share", "general", text(&path), "--wait", "1"]));
+    let sharing = Chat::start(command(ann.launch(), &["share", "general", path_text(&path), "--wait", "1"]));
     sharing.wait_told(
         "image.iso (6.0 MB) is too large to be downloaded automatically: somebody must download it",
         PATIENCE,

@@ -1,14 +1,20 @@
 //! What users do with files when nothing goes wrong.
 
-use std::{fs, process::Command};
+use std::{fs, path::PathBuf, process::Command};
 
-use distchat_tests::{Machine, is};
-
-use super::*;
-use crate::{
-    common::pair,
-    private::{greet, team, wait_event},
+use distchat_tests::{
+    Chat, Machine, PATIENCE,
+    helpers::{
+        chats::pair,
+        command::{command, run},
+        files::{folder, getting, path_text},
+        private::create_private_team,
+        wait::{eventually, greet, wait_event},
+    },
+    is,
 };
+
+use super::{LARGE, assert_exit, content, copies, get, names, share, states, wait_file, wait_state};
 
 #[test]
 #[ignore = "slow"]
@@ -41,7 +47,7 @@ fn commands_work_without_a_running_node() {
     assert_exit(&alone, 7, "0 of 1 other members have log.txt");
     let path = folder(&ann, "out").join("image.iso");
     fs::write(&path, content(LARGE)).unwrap();
-    let mut sharing = Chat::start(command(&ann, &["share", "general", text(&path), "--wait", "1"]));
+    let mut sharing = Chat::start(command(&ann, &["share", "general", path_text(&path), "--wait", "1"]));
     wait_event(&sharing, "shared");
     let printed =
         command(&bob, &["get", "general", "log.txt", "-o", "-", "--linger", "60"]).command().output().unwrap();
@@ -63,8 +69,8 @@ fn folder_goes_as_one_archive_without_what_its_links_lead_to() {
     fs::write(out.join(&deep), "inside").unwrap();
     fs::write(out.join("secret"), "outside").unwrap();
     std::os::unix::fs::symlink("../secret", out.join("写真/link")).unwrap();
-    assert_eq!(run(&ann, &["share", "general", text(&out.join("写真/"))])[0]["name"], "写真.tar");
-    run(&ann, &["get", "general", "-o", text(&saved)]);
+    assert_eq!(run(&ann, &["share", "general", path_text(&out.join("写真/"))])[0]["name"], "写真.tar");
+    run(&ann, &["get", "general", "-o", path_text(&saved)]);
     assert!(Command::new("tar").args(["xf", "写真.tar"]).current_dir(&saved).status().unwrap().success());
     assert_eq!(fs::read_to_string(saved.join(deep)).unwrap(), "inside");
     assert!(saved.join("写真/link").is_symlink());
@@ -79,10 +85,10 @@ fn existing_files_are_never_replaced() {
     fs::write(saved.join("a.tar.gz"), "mine").unwrap();
     std::os::unix::fs::symlink("target", saved.join("a (1).tar.gz")).unwrap();
     get(&ann, "general", &id.as_str().unwrap()[..8], 1000);
-    assert_exit(&command(&ann, &["get", "general", "-o", text(&saved.join("a.tar.gz"))]).run(b""), 2, "exists");
+    assert_exit(&command(&ann, &["get", "general", "-o", path_text(&saved.join("a.tar.gz"))]).run(b""), 2, "exists");
     assert_eq!(names(&saved), ["a (1).tar.gz", "a (2).tar.gz", "a.tar.gz"]);
     assert_eq!(fs::read_to_string(saved.join("a.tar.gz")).unwrap(), "mine");
-    assert_exit(&command(&ann, &["share", "general", text(&saved.join("a.tar.gz")), "typo"]).run(b""), 2, "typo");
+    assert_exit(&command(&ann, &["share", "general", path_text(&saved.join("a.tar.gz")), "typo"]).run(b""), 2, "typo");
     assert_exit(&command(&ann, &["share", "general", "/dev/zero"]).run(b""), 2, "device");
     assert_eq!(states(&ann, "general"), ["a.tar.gz held"]);
 }
@@ -114,7 +120,7 @@ fn private_rooms_and_accepted_conversations_carry_files() {
     let machine = Machine::loopback();
     let (ann, bob) = pair(&machine, &["general"]);
     greet(&[&ann, &bob]);
-    team(&[&ann, &bob]);
+    create_private_team(&[&ann, &bob]);
     share(ann.launch(), "p/team", "plan", 70_000);
     assert_eq!(wait_state(&bob, "plan", "held")["room"], "p/team");
 

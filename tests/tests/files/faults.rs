@@ -1,15 +1,25 @@
 //! Damaged copies, full disks and quotas, and sources that change.
 
 use std::{
+    fs,
     io::Write,
     os::unix::fs::FileExt,
+    path::Path,
     sync::atomic::{AtomicBool, Ordering},
 };
 
-use distchat_tests::{Machine, skip};
+use distchat_tests::{
+    Chat, Machine, PATIENCE,
+    helpers::{
+        chats::pair,
+        command::{command, run},
+        files::{folder, getting, path_text},
+        wait::{eventually, wait_event},
+    },
+    skip,
+};
 
-use super::*;
-use crate::{common::pair, private::wait_event};
+use super::{LARGE, assert_exit, assert_saved, content, copies, get, names, share, states, wait_file, wait_state};
 
 #[test]
 #[ignore = "slow"]
@@ -80,7 +90,8 @@ fn full_disk_is_an_error_and_leaves_the_chat_working() {
 
     drop(bob);
     disk.fill();
-    let full = command(ann.launch(), &["get", "general", "huge", "-o", text(&disk.path().join("bob.in"))]).run(b"");
+    let full =
+        command(ann.launch(), &["get", "general", "huge", "-o", path_text(&disk.path().join("bob.in"))]).run(b"");
     assert_exit(&full, 1, "No space left");
     assert_eq!(names(&disk.path().join("bob.in")), [""; 0]);
 }
@@ -101,7 +112,7 @@ fn source_that_changes_while_it_is_read_is_not_shared() {
                 std::thread::sleep(std::time::Duration::from_micros(100));
             }
         });
-        let share = |path: &Path| command(ann.launch(), &["share", "general", text(path)]).command().output();
+        let share = |path: &Path| command(ann.launch(), &["share", "general", path_text(path)]).command().output();
         let results = [share(&out.join("growing.log")), share(&out)];
         is_done.store(true, Ordering::Relaxed);
         results

@@ -1,6 +1,12 @@
 //! Members who lie about files: in what they send, or in their manifests.
 
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::{
+    path::PathBuf,
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering},
+    },
+};
 
 use distchat_crdt::{
     FileRoot, Keypair, RoomId, Timestamp,
@@ -11,15 +17,21 @@ use distchat_crdt::{
     kind,
 };
 use distchat_hostile::{Answers, Member, quiet};
-use distchat_tests::Machine;
-use futures::{AsyncReadExt, AsyncWriteExt};
-
-use super::*;
-use crate::{
-    common::pair,
-    hostile::{self, liars::give, meanwhile, tcp},
-    private::{team, wait_event},
+use distchat_tests::{
+    Chat, Machine, PATIENCE,
+    helpers::{
+        chats::{pair, tcp_address},
+        files::{folder, getting},
+        hostile::{self, give, meanwhile},
+        private::create_private_team,
+        wait::wait_event,
+    },
+    is,
 };
+use futures::{AsyncReadExt, AsyncWriteExt};
+use serde_json::Value;
+
+use super::{LARGE, assert_exit, copies, get, names, share, wait_file, wait_state};
 
 fn room(name: &str) -> RoomId {
     RoomId::of(&name.parse().unwrap())
@@ -42,8 +54,8 @@ fn forge(chat: &Chat, name: &str, content: ContentId) -> String {
     let draft =
         distchat_crdt::Draft { room: room("general"), seq: 0, time, prev: None, seen: vec![], kind: kind::FILE, body };
     let message = draft.sign(&keys).unwrap();
-    hostile::run(async {
-        give(&Member::of(tcp(chat), room("general")).await.unwrap(), std::slice::from_ref(&message)).await
+    hostile::run_hostile(async {
+        give(&Member::of(tcp_address(chat), room("general")).await.unwrap(), std::slice::from_ref(&message)).await
     });
     let id = message.id().to_string();
     chat.wait_for(name, PATIENCE, |event| is(event, "file") && event["id"] == id);
@@ -68,7 +80,7 @@ fn holder_that_sends_wrong_bytes_is_dropped_for_another() {
         told.fetch_add(1, Ordering::Relaxed);
         Response::Data(vec![7; (request.range.end - request.range.start) as usize + 1024])
     });
-    let address = tcp(&bob);
+    let address = tcp_address(&bob);
     let mark = bob.mark();
     let liar = async move {
         let _member = Member::answering(address, answers).await.unwrap();
@@ -124,7 +136,7 @@ fn harmful_names_stay_inside_the_folder() {
 fn private_root_in_a_public_room_gets_nobody_the_file() {
     let machine = Machine::loopback();
     let (ann, bob) = pair(&machine, &["general"]);
-    let private = room(&team(&[&ann, &bob]));
+    let private = room(&create_private_team(&[&ann, &bob]));
     let content = content_id(&share(ann.launch(), "p/team", "salaries", 100_000));
     wait_state(&bob, "salaries", "held");
     let cem = machine.chat("cem").room("general").start();
@@ -145,15 +157,15 @@ fn private_root_in_a_public_room_gets_nobody_the_file() {
         stream.read_to_end(&mut response).await.unwrap();
         response
     };
-    hostile::run(async {
-        let mut outsider = Member::of(tcp(&ann), room("general")).await.unwrap();
+    hostile::run_hostile(async {
+        let mut outsider = Member::of(tcp_address(&ann), room("general")).await.unwrap();
         for (room, range) in
             [(room("general"), 0..0), (room("general"), 0..BLOCK), (private, 0..0), (private, 0..BLOCK)]
         {
             let (absent, ..) = Response::Absent.encode();
             assert_eq!(ask(&mut outsider, room, range).await, absent);
         }
-        let mut member = Member::of(tcp(&ann), private).await.unwrap();
+        let mut member = Member::of(tcp_address(&ann), private).await.unwrap();
         assert!(ask(&mut member, private, 0..BLOCK).await.len() > BLOCK as usize);
     });
 }

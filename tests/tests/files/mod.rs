@@ -6,7 +6,8 @@ mod choosing;
 mod commands;
 mod faults;
 mod liars;
-pub(crate) mod photos;
+mod mistakes;
+mod photos;
 mod saving;
 mod screen;
 mod secrets;
@@ -18,11 +19,15 @@ use std::{
     sync::Arc,
 };
 
-use distchat_tests::{Chat, Finished, Launch, PATIENCE, is};
+use distchat_tests::{
+    Chat, Finished, Launch, PATIENCE,
+    helpers::{
+        command::run,
+        files::{folder, getting, path_text},
+    },
+    is,
+};
 use serde_json::Value;
-
-pub(crate) use crate::common::eventually;
-use crate::private::run;
 
 /// More than is fetched unasked.
 const LARGE: usize = 6_000_000;
@@ -36,13 +41,6 @@ fn content(size: usize) -> Vec<u8> {
     bytes
 }
 
-/// Returns a folder of this user, for what they share or save.
-fn folder(launch: &Launch, name: &str) -> PathBuf {
-    let folder = launch.profile_dir().with_extension(name);
-    fs::create_dir_all(&folder).unwrap();
-    folder
-}
-
 /// Makes a folder of this user. Each file has its path as its content.
 fn tree(launch: &Launch, name: &str, files: &[&str]) -> PathBuf {
     let top = folder(launch, "out").join(name);
@@ -53,22 +51,6 @@ fn tree(launch: &Launch, name: &str, files: &[&str]) -> PathBuf {
     top
 }
 
-/// Starts the program through another one, which replaces itself with it.
-pub(crate) fn wrapped(launch: &Launch, wrapper: &str) -> Launch {
-    let script = folder(launch, "bin").join("distchat");
-    let program = distchat_tests::binary::distchat();
-    let lines = format!("#!/bin/sh\nexec {wrapper} '{}' \"$@\"\n", program.display());
-    // A file cannot be run while a child of this process has inherited it open for writing.
-    let mut write = std::process::Command::new("sh");
-    write.args(["-c", r#"printf %s "$1" >"$0" && chmod +x "$0""#, text(&script), &lines]);
-    assert!(write.status().unwrap().success());
-    launch.clone().program(script)
-}
-
-fn text(path: &Path) -> &str {
-    path.to_str().unwrap()
-}
-
 fn names(folder: &Path) -> Vec<String> {
     let mut names: Vec<_> =
         fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
@@ -76,23 +58,14 @@ fn names(folder: &Path) -> Vec<String> {
     names
 }
 
-fn command(launch: &Launch, words: &[&str]) -> Launch {
-    launch.clone().without_rooms().options(words)
-}
-
 /// Shares a new file, and returns its description.
 #[track_caller]
 fn share(launch: &Launch, room: &str, name: &str, size: usize) -> Value {
     let path = folder(launch, "out").join(name);
     fs::write(&path, content(size)).unwrap();
-    let shared = run(launch, &["share", room, text(&path)]).remove(0);
+    let shared = run(launch, &["share", room, path_text(&path)]).remove(0);
     fs::remove_file(path).unwrap();
     shared
-}
-
-/// Returns the command that saves a file in the user's folder `in`.
-fn getting(launch: &Launch, room: &str, name: &str) -> Launch {
-    command(launch, &["get", room, "-o", text(&folder(launch, "in")), "--", name])
 }
 
 #[track_caller]

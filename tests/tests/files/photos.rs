@@ -1,31 +1,17 @@
 //! Photos and videos with a GPS position.
 
-use distchat_tests::{Machine, Terminal};
+use std::fs;
 
-use super::*;
-use crate::tui::enter;
+use distchat_tests::{
+    Machine, Terminal,
+    helpers::{
+        command::{command, run},
+        files::{AVI, fetched, folder, path_text, photo},
+        screen::enter,
+    },
+};
 
-/// The start of a video in a format that the program cannot look into.
-pub(crate) const AVI: &[u8] = b"RIFF\0\0\0\0AVI LIST";
-
-/// Returns a JPEG with an orientation and a latitude, and the same without the latitude.
-pub(crate) fn photo() -> [Vec<u8>; 2] {
-    let orientation = b"\x01\x12\0\x03\0\0\0\x01\0\x06\0\0";
-    let gps =
-        b"\x88\x25\0\x04\0\0\0\x01\0\0\0\x26\0\0\0\0\0\x01\0\x02\0\x05\0\0\0\x01\0\0\0\x38\0\0\0\0\0\0\0\x30\0\0\0\x01";
-    [(2, *gps), (1, gps.map(|_| 0))].map(|(tags, gps)| {
-        let start = b"\xff\xd8\xff\xe1\0\x48Exif\0\0MM\0\x2a\0\0\0\x08\0";
-        [&start[..], &[tags], orientation, &gps, b"\xff\xda\0\x02", &[7; 300_000], b"\xff\xd9"].concat()
-    })
-}
-
-/// Fetches a file of the room `general`, and returns its content.
-#[track_caller]
-pub(crate) fn fetched(launch: &Launch, name: &str) -> Vec<u8> {
-    let finished = getting(launch, "general", name).run(b"");
-    assert_eq!(finished.code, Some(0), "{finished:?}");
-    fs::read(folder(launch, "in").join(name)).unwrap()
-}
+use super::{assert_exit, states};
 
 #[test]
 fn share_command_names_a_position_and_removes_it_on_request() {
@@ -38,7 +24,7 @@ fn share_command_names_a_position_and_removes_it_on_request() {
         ("plain", &without, &[], false, &without),
     ] {
         fs::write(&path, given).unwrap();
-        let finished = command(&ann, &["share", "general", text(&path), "--as", name]).options(options).run(b"");
+        let finished = command(&ann, &["share", "general", path_text(&path), "--as", name]).options(options).run(b"");
         assert_eq!(finished.stderr.concat().contains("GPS position"), warns, "{finished:?}");
         assert!(fetched(&ann, name) == *shared, "{name}");
         assert!(fs::read(&path).unwrap() == *given, "{name}");
@@ -47,7 +33,7 @@ fn share_command_names_a_position_and_removes_it_on_request() {
     assert!(fetched(&ann, "piped") == without);
 
     fs::write(&path, &with).unwrap();
-    let folder = text(path.parent().unwrap());
+    let folder = path_text(path.parent().unwrap());
     let warned = command(&ann, &["share", "general", folder, "--as", "kept.tar"]).run(b"");
     assert!(warned.stderr.concat().contains("GPS position"), "{warned:?}");
     command(&ann, &["share", "general", folder, "--as", "removed.tar", "--remove-position"]).run(b"");
@@ -66,8 +52,8 @@ fn other_images_and_videos_lose_their_position() {
     ] {
         let path = folder(&ann, "out").join(name);
         fs::write(&path, with).unwrap();
-        assert_exit(&command(&ann, &["share", "other", text(&path)]).run(b""), 0, "has a GPS position");
-        run(&ann, &["share", "general", text(&path), "--remove-position"]);
+        assert_exit(&command(&ann, &["share", "other", path_text(&path)]).run(b""), 0, "has a GPS position");
+        run(&ann, &["share", "general", path_text(&path), "--remove-position"]);
         assert_eq!(fetched(&ann, name), without, "{name}");
     }
 }
@@ -86,7 +72,7 @@ fn position_that_may_stay_is_named_and_a_person_is_asked() {
         assert_eq!(person.wait_exit(), Some(code));
         assert_eq!(states(&ann, "general").len(), shared);
     }
-    assert_exit(&command(&ann, &["share", "general", text(&trip)]).run(b""), 0, warning);
+    assert_exit(&command(&ann, &["share", "general", path_text(&trip)]).run(b""), 0, warning);
     assert_exit(&sharing.clone().options([&trip]).run(b""), 0, warning);
     assert_exit(&sharing.options(["--as", "a.avi"]).run(AVI), 0, warning);
 }

@@ -1,12 +1,22 @@
 //! Which files `get` finds, and where it saves them.
 
-use std::{io::Write, os::unix::fs::FileExt, process::Command};
+use std::{fs, io::Write, os::unix::fs::FileExt, process::Command};
 
-use distchat_tests::{Machine, skip};
+use distchat_tests::{
+    Chat, Machine, PATIENCE,
+    helpers::{
+        chats::pair,
+        command::{command, run},
+        files::{folder, getting, path_text},
+        shell::wrapped,
+        wait::{eventually, wait_event},
+    },
+    skip,
+};
 use rustix::process::{Pid, Signal, kill_process};
+use serde_json::Value;
 
-use super::*;
-use crate::{common::pair, private::wait_event};
+use super::{LARGE, assert_exit, assert_saved, content, copies, get, names, share, tree, wait_file};
 
 fn saved_names(saved: &[Value]) -> Vec<&str> {
     saved.iter().map(|saved| saved["name"].as_str().unwrap()).collect()
@@ -18,7 +28,7 @@ fn volume_without_hard_links_takes_files_and_folders() {
     let Some(stick) = skip::exfat_or_skip() else { return };
     let ann = Machine::loopback().chat("ann").room("general").start();
     let ann = ann.launch();
-    let to = text(stick.path());
+    let to = path_text(stick.path());
     share(ann, "general", "a.txt", 1000);
     for path in [to, to, &format!("{to}/b.txt")] {
         assert_saved(&run(ann, &["get", "general", "-o", path])[0], 1000);
@@ -26,7 +36,7 @@ fn volume_without_hard_links_takes_files_and_folders() {
     // The volume takes these for one name.
     let proj = tree(ann, "proj", &["README", "readme"]);
     std::os::unix::fs::symlink("README", proj.join("link")).unwrap();
-    run(ann, &["share", "general", text(&proj)]);
+    run(ann, &["share", "general", path_text(&proj)]);
     assert_exit(&command(ann, &["get", "general", "proj", "--extract", "-o", to]).run(b""), 0, "proj/link");
     assert_eq!(names(stick.path()), ["a (1).txt", "a.txt", "b.txt", "proj"]);
     assert_eq!(names(&stick.path().join("proj")), ["README", "readme (1)"]);
@@ -85,7 +95,7 @@ fn get_takes_names_patterns_and_all_and_goes_on_where_it_was() {
     for (name, size) in [("a.jpg", 1000), ("B.JPG", 1001), ("c.txt", 1002), ("a.jpg", 1003)] {
         share(ann, "general", name, size);
     }
-    let get = |words: &[&str]| command(ann, &[&["get", "general", "-o", text(&to)], words].concat());
+    let get = |words: &[&str]| command(ann, &[&["get", "general", "-o", path_text(&to)], words].concat());
     assert_exit(&get(&["c.txt", "typo"]).run(b""), 8, "no file typo");
     assert_exit(&get(&["*.png"]).run(b""), 8, "no file *.png");
     assert_exit(&command(ann, &["get", "general", "--all", "-o", "-"]).run(b""), 2, "stdout takes one file");
@@ -112,7 +122,7 @@ fn file_that_fails_or_has_no_holder_does_not_hold_up_the_others() {
     }
     ann.stop();
     let to = folder(cem.launch(), "in");
-    let mut getting = Chat::start(command(cem.launch(), &["get", "general", "--all", "-o", text(&to)]));
+    let mut getting = Chat::start(command(cem.launch(), &["get", "general", "--all", "-o", path_text(&to)]));
     assert_eq!(wait_event(&getting, "no_holder")["name"], "a");
     assert_eq!(names(&to), ["c"]);
     ann.restart();
@@ -128,7 +138,7 @@ fn chat_gets_several_files_into_a_folder() {
     let to = folder(ann.launch(), "in");
     share(launch, "general", "my notes.txt", 1000);
     share(launch, "general", "b.jpg", 1001);
-    run(launch, &["share", "general", text(&tree(launch, "proj", &["a"]))]);
+    run(launch, &["share", "general", path_text(&tree(launch, "proj", &["a"]))]);
     let cases = [
         ("my notes.txt", &["my notes.txt"][..]),
         ("'my notes.txt' *.jpg", &["b.jpg", "my notes.txt"]),
@@ -175,7 +185,7 @@ fn chat_saves_into_the_desktops_folder_for_downloads() {
         fs::write(home.join(".config/user-dirs.dirs"), lines).unwrap();
         assert_goes_to("", expected);
     }
-    assert_goes_to(text(&home.join("given")), "given");
+    assert_goes_to(path_text(&home.join("given")), "given");
 }
 
 fn hang_up(chat: &Chat) {
@@ -190,9 +200,9 @@ fn hangup_while_saving_leaves_nothing() {
     let proj = tree(ann.launch(), "proj", &["a"]);
     let to = folder(ann.launch(), "in");
     fs::write(proj.join("large"), content(LARGE)).unwrap();
-    run(ann.launch(), &["share", "general", text(&proj)]);
+    run(ann.launch(), &["share", "general", path_text(&proj)]);
     let launch = wrapped(ann.launch(), "env --default-signal=HUP");
-    let get = command(&launch, &["get", "general", "-o", text(&to)]);
+    let get = command(&launch, &["get", "general", "-o", path_text(&to)]);
     let copy = fs::File::options().write(true).open(&copies(ann.launch())[0]).unwrap();
     // Saving stops at a damaged block, and waits for a holder.
     copy.write_all_at(b"rot", 3_000_000).unwrap();
@@ -204,7 +214,7 @@ fn hangup_while_saving_leaves_nothing() {
     assert_eq!(names(&to), [""; 0]);
 
     share(ann.launch(), "general", "image.iso", LARGE);
-    let copy = copies(ann.launch()).into_iter().find(|copy| text(copy).contains(&format!("-{LARGE}."))).unwrap();
+    let copy = copies(ann.launch()).into_iter().find(|copy| path_text(copy).contains(&format!("-{LARGE}."))).unwrap();
     fs::File::options().write(true).open(copy).unwrap().write_all_at(b"rot", 3_000_000).unwrap();
     let mut chat = launch.start();
     chat.send(&format!("/get image.iso {}", to.display()));
@@ -236,12 +246,13 @@ fn folder_is_unpacked_beside_what_exists() {
     let proj = tree(ann, "proj", &[".env", "run.sh", &deep]);
     fs::create_dir(proj.join("empty")).unwrap();
     assert!(Command::new("chmod").arg("4700").arg(proj.join("run.sh")).status().unwrap().success());
-    for (link, target) in [("inside", "run.sh"), ("up", ".."), ("absolute", text(&to)), ("around", "empty/../..")] {
+    for (link, target) in [("inside", "run.sh"), ("up", ".."), ("absolute", path_text(&to)), ("around", "empty/../..")]
+    {
         std::os::unix::fs::symlink(target, proj.join(link)).unwrap();
     }
-    run(ann, &["share", "general", text(&proj)]);
+    run(ann, &["share", "general", path_text(&proj)]);
     fs::create_dir(to.join("proj")).unwrap();
-    let finished = command(ann, &["get", "general", "proj", "--extract", "-o", text(&to)]).run(b"");
+    let finished = command(ann, &["get", "general", "proj", "--extract", "-o", path_text(&to)]).run(b"");
     assert_exit(&finished, 0, "left out of proj.tar: proj/absolute, proj/around, proj/up");
     let new = to.join("proj (1)");
     assert_eq!(names(&to), ["proj", "proj (1)"]);
@@ -262,11 +273,11 @@ fn archives_of_other_programs_stay_inside_the_target() {
     fs::hard_link(from.join("a"), from.join("same")).unwrap();
     let extract = |name: &str, bytes: &[u8]| {
         assert_eq!(command(ann, &["share", "general", "--as", name]).run(bytes).code, Some(0));
-        command(ann, &["get", "general", name, "--extract", "-o", text(&to)]).run(b"")
+        command(ann, &["get", "general", name, "--extract", "-o", path_text(&to)]).run(b"")
     };
     let tar = |words: &[&str]| Command::new("tar").arg("cP").args(words).current_dir(&from).output().unwrap().stdout;
     assert_exit(&extract("up.tar", &tar(&["a", "--transform", "s,^b,../b,", "b"])), 2, "../b leads out");
-    assert_exit(&extract("absolute.tar", &tar(&[text(&from.join("a"))])), 2, "leads out");
+    assert_exit(&extract("absolute.tar", &tar(&[path_text(&from.join("a"))])), 2, "leads out");
     assert_exit(&extract("cut.tar", &tar(&["sub/c"])[..514]), 2, "cut off");
     assert_exit(&extract("text.tar", &content(2000)), 2, "no tar archive");
     assert_eq!(names(&to), [""; 0]);

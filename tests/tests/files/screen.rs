@@ -1,9 +1,17 @@
 //! Files in the full-screen chat.
 
-use distchat_tests::{Key, Machine};
+use std::fs;
 
-use super::*;
-use crate::tui::{SIZE, enter, sit, wait_typed};
+use distchat_tests::{
+    Key, Machine,
+    helpers::{
+        files::{folder, path_text},
+        screen::{SIZE, enter, sit, wait_typed},
+        wait::eventually,
+    },
+};
+
+use super::{LARGE, content, names, share};
 
 #[test]
 fn paths_are_completed_and_dropped_ones_are_shared_on_request() {
@@ -39,7 +47,7 @@ fn line_shows_the_fetch_which_can_be_cancelled() {
     let mut bob = machine.chat("bob").room("general").start();
     let launch = machine.chat("ann").room("general");
     let saved = folder(&launch, "in");
-    let ann = sit(launch.options(["--download-dir", text(&saved)]), SIZE);
+    let ann = sit(launch.options(["--download-dir", path_text(&saved)]), SIZE);
     share(bob.launch(), "general", "image.iso", LARGE);
     ann.wait_text("[file] image.iso (6.0 MB)");
     ann.wait_text("downloads it");

@@ -1,11 +1,20 @@
 //! Profiles and their backups stay where they are.
 
-use std::os::unix::fs::{MetadataExt, symlink};
+use std::{
+    fs,
+    os::unix::fs::{MetadataExt, symlink},
+};
 
-use distchat_tests::Machine;
+use distchat_tests::{
+    Machine,
+    helpers::{
+        command::{command, run},
+        files::{folder, path_text},
+        wait::{eventually, wait_event},
+    },
+};
 
-use super::{choosing::shared, *};
-use crate::private::wait_event;
+use super::{assert_exit, choosing::shared, share, tree};
 
 #[test]
 fn history_stays_locked_whatever_is_shared_or_compared() {
@@ -20,7 +29,7 @@ fn history_stays_locked_whatever_is_shared_or_compared() {
     eventually("it is locked", is_locked);
     for path in [history.clone(), profile.join("hist*"), links.join("link"), links.join("*"), profile.join("..")] {
         assert_eq!(ann.ask(&format!("/share {}", path.display()), "error")["code"], "in-profile");
-        eventually(text(&path), is_locked);
+        eventually(path_text(&path), is_locked);
     }
     share(ann.launch(), "general", "link", history.metadata().unwrap().len().try_into().unwrap());
     ann.send(&format!("/get --all {}", links.display()));
@@ -34,7 +43,7 @@ fn backup_is_never_shared() {
     let launch = ann.launch();
     let here = tree(ann.launch(), "here", &["a"]);
     let backup = here.join("old");
-    run(launch, &["backup", text(&backup)]);
+    run(launch, &["backup", path_text(&backup)]);
     for path in [&backup, &here, &here.join("*")] {
         assert_eq!(ann.ask(&format!("/share {}", path.display()), "error")["code"], "in-profile");
     }
@@ -43,5 +52,5 @@ fn backup_is_never_shared() {
     let key = fs::File::open(launch.profile_dir().join("key")).unwrap();
     assert_eq!(stdin.command().stdin(key).output().unwrap().status.code(), Some(2));
     assert_eq!(shared(launch), [""; 0]);
-    run(launch, &["share", "general", text(&here), "--exclude", "old"]);
+    run(launch, &["share", "general", path_text(&here), "--exclude", "old"]);
 }

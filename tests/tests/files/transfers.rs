@@ -1,11 +1,19 @@
 //! Transfers between hosts that come and go.
 
-use std::io::Read;
+use std::{fs, io::Read};
 
-use distchat_tests::{Lan, Machine, skip};
+use distchat_tests::{
+    Chat, Lan, Machine, PATIENCE,
+    helpers::{
+        chats::pair,
+        command::{command, run},
+        files::{folder, getting},
+        wait::{eventually, wait_event},
+    },
+    is, skip,
+};
 
-use super::*;
-use crate::{common::pair, private::wait_event};
+use super::{LARGE, assert_saved, copies, get, names, share, states, wait_file, wait_state};
 
 #[test]
 #[ignore = "slow"]

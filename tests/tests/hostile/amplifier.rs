@@ -7,10 +7,11 @@ use distchat_crdt::{
     sync::{Blob, Offer, Refusal, Request, Response},
 };
 use distchat_hostile::Member;
-use distchat_tests::Machine;
+use distchat_tests::{
+    Machine,
+    helpers::{chats::tcp_address, hostile::run_hostile},
+};
 use futures::future::join_all;
-
-use crate::hostile::{run, tcp};
 
 /// The limits from PROTOCOL.md, in bytes: what a peer has earned when it connects, what its address has for that, how
 /// fast the address gets it back, and the multiple of the peer's own requests.
@@ -44,9 +45,9 @@ async fn fill(node: SocketAddr) {
 
 fn node_with_history(machine: &Machine) -> (distchat_tests::Chat, SocketAddr) {
     let ann = machine.chat("ann").room("general").start();
-    let node = tcp(&ann);
+    let node = tcp_address(&ann);
     assert_eq!(ann.fingerprint().messages, 0, "the room is open");
-    run(fill(node));
+    run_hostile(fill(node));
     assert_eq!(ann.fingerprint().messages, MESSAGES);
     (ann, node)
 }
@@ -61,7 +62,7 @@ fn peer_that_takes_nothing_gets_a_small_multiple_of_its_requests() {
     const ASKED: usize = 3;
     let machine = Machine::loopback();
     let (_ann, node) = node_with_history(&machine);
-    run(async {
+    run_hostile(async {
         let member = member(node).await;
         let everything = member.everything(None);
         let asked = member.ask_at_once(&everything, ASKED).await.unwrap();
@@ -84,7 +85,7 @@ fn reconnecting_does_not_renew_the_allowance() {
     let machine = Machine::loopback();
     let (_ann, node) = node_with_history(&machine);
     let began = Instant::now();
-    run(async {
+    run_hostile(async {
         let mut sent = 0;
         for _ in 0..CONNECTIONS {
             let member = member(node).await;
@@ -107,7 +108,7 @@ fn reconnecting_does_not_renew_the_allowance() {
 fn peer_that_takes_its_answers_gets_everything_quickly() {
     let machine = Machine::loopback();
     let (_ann, node) = node_with_history(&machine);
-    run(async {
+    run_hostile(async {
         let member = member(node).await;
         let mut below: Option<Key> = None;
         let mut held = 0_u64;

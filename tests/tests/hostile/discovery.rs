@@ -8,14 +8,15 @@ use std::{
 };
 
 use distchat_hostile::Forger;
-use distchat_tests::{Lan, PATIENCE, skip};
+use distchat_tests::{
+    Lan, PATIENCE,
+    helpers::{chats::heavy, hostile::meanwhile_on},
+    skip,
+};
 use libp2p::{Multiaddr, PeerId};
 use tokio::time::sleep;
 
-use crate::{
-    common::heavy,
-    hostile::{GROWTH, Memory, meanwhile_on, talk, warm_up},
-};
+use super::{GROWTH, Memory, talk, warm_up};
 
 /// How many forged records are sent.
 const RECORDS: usize = 100_000;

@@ -10,17 +10,21 @@ use std::{
 
 use distchat_crdt::{Draft, Keypair, MAX_BODY, RoomId, RoomName, Timestamp, sync::SYNC_PROTOCOL};
 use distchat_hostile::{Connection, Rpc, Stream};
-use distchat_tests::{Chat, PATIENCE, gauge, is, skip};
+use distchat_tests::{
+    Chat, PATIENCE, gauge,
+    helpers::{
+        chats::{heavy, tcp_address},
+        hostile::{meanwhile, meanwhile_on},
+    },
+    is, skip,
+};
 use futures::{AsyncWriteExt, future::join_all};
 use tokio::{
     net::TcpSocket,
     time::{sleep, timeout},
 };
 
-use crate::{
-    common::heavy,
-    hostile::{GOAL, GROWTH, Memory, Scene, Waits, meanwhile, meanwhile_on, talk, tcp, wait_counted, wait_counter},
-};
+use super::{GOAL, GROWTH, Memory, Scene, Waits, talk, wait_counted, wait_counter};
 
 fn wait_error(chat: &Chat, word: &str) {
     chat.wait_for("what it says of the flood", PATIENCE, |event| {
@@ -283,7 +287,7 @@ fn ten_thousand_connections_of_a_stranger_keep_nobody_out() {
     let _alone = heavy();
     let Some(lan) = skip::lan_or_skip(3) else { return };
     let ann = lan.host(0).chat("ann").room("general").start();
-    let node = tcp(&ann);
+    let node = tcp_address(&ann);
     let pid = ann.pid();
     let memory = Memory::of(&ann);
     let tried = AtomicUsize::new(0);

@@ -13,11 +13,17 @@ use std::{
 
 use distchat_crdt::sync::SYNC_PROTOCOL;
 use distchat_hostile::{Connection, Stream};
-use distchat_tests::{Chat, Mark, PATIENCE};
+use distchat_tests::{
+    Chat, Mark, PATIENCE,
+    helpers::{
+        budget::time,
+        hostile::{meanwhile, run_hostile},
+    },
+};
 use futures::{AsyncReadExt, AsyncWrite, AsyncWriteExt, future::join_all};
 use tokio::time::{sleep, timeout};
 
-use crate::hostile::{GROWTH, Scene, meanwhile, run, talk, wait_counted, wait_counter};
+use super::{GROWTH, Scene, talk, wait_counted, wait_counter};
 
 /// The head of an offer, and how many bytes of messages follow it.
 const HEAD: &[u8] = b"\xa1\x65offer\x82\x01\x5a\x00\x0f\xff\xf0";
@@ -67,7 +73,7 @@ async fn assert_gossip_ends(node: std::net::SocketAddr, bytes: &[u8]) {
 #[test]
 fn bad_frames_are_refused_and_cost_nothing() {
     let Scene { _alone, _machine, ann, bob, node, memory } = Scene::begin();
-    run(async {
+    run_hostile(async {
         // 64 MiB, announced and then sent, as far as the node reads them.
         assert_refused(node, &with_length(64 << 20, &vec![0; 64 << 20])).await;
         // An offer of the largest size, whose bytes are no messages.
@@ -166,7 +172,7 @@ fn five_hundred_streams_that_drip_keep_nobody_out() {
         for (drips, limit) in drips.iter().zip(LIMITS) {
             let longest = *drips.longest.lock().unwrap();
             eprintln!("{:?} of {:?} have ended after up to {longest:?}", drips.ended, drips.established);
-            assert!(longest < crate::budget::time(limit + LATE), "it lived for {longest:?}");
+            assert!(longest < time(limit + LATE), "it lived for {longest:?}");
         }
         memory.peak_is_within(GROWTH);
         again.store(true, Ordering::Relaxed);

@@ -16,20 +16,26 @@ use distchat_crdt::{
     index::Prefix,
     kind,
     sync::{
-        Blob, Branch, Difference, Fetch, Filter, Greeting, List, Nodes, Offer, Range, Request, Response, RoomGreeting,
+        Blob, Branch, Difference, Fetch, Filter, Greeting, List, Nodes, Range, Request, Response, RoomGreeting,
         Summaries, Summary, Wanted,
     },
 };
 use distchat_hostile::{Answers, Impostor, Member, Rpc, page, quiet};
-use distchat_tests::{Chat, Machine, PATIENCE, converge::converged, is};
+use distchat_tests::{
+    Chat, Machine, PATIENCE,
+    converge::converged,
+    helpers::{
+        budget::time,
+        chats::{pair, tcp_address},
+        hostile::{give, meanwhile, run_hostile},
+        wait::eventually,
+    },
+    is,
+};
 use futures::AsyncWriteExt;
 use tokio::time::sleep;
 
-use crate::{
-    common::pair,
-    files::eventually,
-    hostile::{GROWTH, Scene, meanwhile, run, talk, tcp},
-};
+use super::{GROWTH, Scene, talk};
 
 fn general() -> RoomId {
     RoomId::of(&RoomName::parse("general").unwrap())
@@ -60,44 +66,6 @@ fn quiet_member() -> (Keypair, Answers) {
     let keys = Keypair::from_seed([99; 32]);
     let answers = Answers::of(general(), &keys, quiet);
     (keys, answers)
-}
-
-fn offer(member: &Member, messages: &[Message]) -> Request {
-    let messages = messages.iter().flat_map(Message::bytes).copied().collect();
-    Request::Offer(Offer { handle: member.handle(), messages: Blob::cut(messages) })
-}
-
-/// Offers messages, as many at once as an offer may have. Returns how many the node has accepted.
-pub(crate) async fn give(member: &Member, messages: &[Message]) -> u32 {
-    let mut taken = 0;
-    let mut rest = messages;
-    while !rest.is_empty() {
-        let (first, others) = rest.split_at(fitting_in_page(rest));
-        loop {
-            match member.ask(&offer(member, first)).await.unwrap() {
-                Response::Offered(new) => {
-                    taken += new;
-                    break;
-                }
-                Response::Refused(_) => sleep(Duration::from_millis(50)).await,
-                other => panic!("an offer was answered by {other:?}"),
-            }
-        }
-        rest = others;
-    }
-    taken
-}
-
-/// Returns how many of the first messages fit into one offer.
-fn fitting_in_page(messages: &[Message]) -> usize {
-    let mut bytes = 0;
-    for (count, message) in messages.iter().enumerate() {
-        bytes += message.bytes().len();
-        if bytes > distchat_crdt::sync::MAX_PAGE {
-            return count;
-        }
-    }
-    messages.len()
 }
 
 /// Checks that none of these chats has charged a peer with an offence, or lost one.
@@ -158,7 +126,7 @@ fn endless(nodes: &Nodes, next: &AtomicU64) -> Response {
 
 /// Returns the answers of a liar that claims to hold a million messages that nobody else has, in a tree that never
 /// ends.
-pub(crate) fn a_tree_without_end() -> impl Fn(&Request) -> Option<Response> + Send + Sync + 'static {
+pub(super) fn a_tree_without_end() -> impl Fn(&Request) -> Option<Response> + Send + Sync + 'static {
     let next = AtomicU64::new(0);
     move |request| match request {
         Request::Hello(hello) => {
@@ -199,7 +167,7 @@ fn endless_tree_is_abandoned_for_another_peer() {
         answer(request)
     });
     ann.restart();
-    let node = tcp(&ann);
+    let node = tcp_address(&ann);
     let liar = answers.clone();
     let lie = async move {
         let _member = Member::answering(node, liar).await.unwrap();
@@ -243,7 +211,7 @@ fn a_bad_signature_ahead_of_its_voucher_costs_no_relay_anything_in_gossip() {
         }
         other => quiet(other),
     });
-    let node = tcp(&ann);
+    let node = tcp_address(&ann);
     let send = async move {
         let member = Member::answering(node, answers).await.unwrap();
         let room = member.room();
@@ -296,8 +264,8 @@ fn bad_signatures_ahead_of_their_voucher_cost_no_relay_anything_in_sync() {
     }
     let next_year = later(now(), Duration::from_secs(365 * 86_400));
     let voucher = behind(chain.last().unwrap(), text(next_year, "from the future")).sign(&keys).unwrap();
-    let node = tcp(&ann);
-    run(async {
+    let node = tcp_address(&ann);
+    run_hostile(async {
         let member = Member::answering(node, answers).await.unwrap();
         assert_eq!(give(&member, &chain[190..]).await, 0, "nobody vouches for them yet");
         chain.reverse();
@@ -306,7 +274,7 @@ fn bad_signatures_ahead_of_their_voucher_cost_no_relay_anything_in_sync() {
     });
     let bob = start("bob").start();
     // A peer that seems to lead nowhere is charged, and left alone for a minute.
-    wait_equal(&ann, &bob, crate::budget::time(Duration::from_secs(40)));
+    wait_equal(&ann, &bob, time(Duration::from_secs(40)));
     assert_eq!(bob.fingerprint().missing, 0);
     let charged: Vec<String> =
         [&ann, &bob].iter().flat_map(|chat| chat.stderr()).filter(|line| line.contains("charged")).collect();
@@ -410,7 +378,7 @@ fn forks_by_the_thousand_are_one_mark() {
     let start = now();
     let forks: Vec<Message> =
         (0..5000).map(|n| text(Timestamp(start.0 + n), &format!("fork {n}")).sign(&keys).unwrap()).collect();
-    run(async {
+    run_hostile(async {
         let member = Member::answering(node, answers).await.unwrap();
         assert_eq!(give(&member, &forks).await, 5000);
     });
@@ -448,8 +416,8 @@ fn forged_foreign_or_replayed_messages_are_hidden_and_forks_are_shown() {
     let [one, two] = ["one thing", "another thing"].map(|what| text(now(), what).sign(&keys).unwrap());
     let elsewhere = RoomId::of(&RoomName::parse("elsewhere").unwrap());
     let foreign = Draft { room: elsewhere, ..text(now(), "said elsewhere") }.sign(&keys).unwrap();
-    let node = tcp(&ann);
-    let gone = run(async {
+    let node = tcp_address(&ann);
+    let gone = run_hostile(async {
         let mut member = Member::answering(node, answers).await.unwrap();
         let everything =
             Range { region: Prefix::EMPTY, from: None, below: None, filter: Filter::Except(Blob::default()) };

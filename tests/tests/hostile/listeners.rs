@@ -7,14 +7,15 @@ use std::{
 
 use distchat_crdt::{Message, RoomId, RoomName, kind, sync::GossipKey};
 use distchat_hostile::{Connection, Rpc};
-use distchat_tests::{Machine, PATIENCE};
+use distchat_tests::{
+    Machine, PATIENCE,
+    helpers::{
+        chats::{pair, tcp_address},
+        hostile::meanwhile,
+    },
+};
 use futures::AsyncWriteExt;
 use tokio::time::sleep;
-
-use crate::{
-    common::pair,
-    hostile::{meanwhile, tcp},
-};
 
 const ROOM: &str = "the-back-room-of-the-tavern";
 const SAID: usize = 20;
@@ -23,7 +24,7 @@ const SAID: usize = 20;
 fn eavesdropper_without_the_room_name_learns_nothing() {
     let machine = Machine::loopback();
     let (ann, bob) = pair(&machine, &[ROOM]);
-    let node = tcp(&ann);
+    let node = tcp_address(&ann);
     let heard = Mutex::new(Vec::new());
     let listen = async {
         let connection = Connection::to(node).await.unwrap();

@@ -12,15 +12,19 @@ use distchat_crdt::{
     sync::{MAX_GOSSIP, Response},
 };
 use distchat_hostile::{Member, Rpc};
-use distchat_tests::{Machine, PATIENCE, is, is_room};
+use distchat_tests::{
+    Machine, PATIENCE,
+    helpers::{
+        chats::{heavy, pair, tcp_address},
+        hostile::{meanwhile, run_hostile},
+        wait::eventually,
+    },
+    is, is_room,
+};
 use futures::AsyncWriteExt;
 use tokio::time::{interval, sleep};
 
-use crate::{
-    common::{heavy, pair},
-    files::eventually,
-    hostile::{GOAL, GROWTH, Memory, Scene, Waits, agree, meanwhile, run, talk, tcp, wait_counted, wait_counter},
-};
+use super::{GOAL, GROWTH, Memory, Scene, Waits, agree, talk, wait_counted, wait_counter};
 
 fn general() -> RoomId {
     RoomId::of(&RoomName::parse("general").unwrap())
@@ -113,7 +117,7 @@ fn paused_room_does_not_ban_busy_peer() {
     ann.say_and_wait(&"x".repeat(12_000));
     ann.wait_for("the room to be paused", PATIENCE, |event| is_room(event, "general", "paused"));
     let send = async {
-        let member = Member::of(tcp(&ann), general()).await.unwrap();
+        let member = Member::of(tcp_address(&ann), general()).await.unwrap();
         let messages = member.run(FRAMES as u64, now(), |n| format!("reading {n}"));
         let mut gossip = member.gossip().await.unwrap();
         let mut ticks = interval(TICK);
@@ -158,13 +162,13 @@ fn replayed_gossip_is_not_forwarded() {
     let _alone = heavy();
     let machine = Machine::loopback();
     let (ann, bob) = pair(&machine, &["general"]);
-    let node = tcp(&ann);
+    let node = tcp_address(&ann);
     for n in 0..150 {
         ann.say(&format!("said {n}"));
     }
     bob.wait_text("said 149");
     let memory = Memory::of(&ann);
-    run(async {
+    run_hostile(async {
         let mut observer = Member::of(node, general()).await.unwrap();
         let _mesh = observer.gossip().await.unwrap();
         let replayer = Member::of(node, general()).await.unwrap();

@@ -4,7 +4,7 @@ mod amplifier;
 mod discovery;
 mod flood;
 mod frames;
-pub(crate) mod liars;
+mod liars;
 mod listeners;
 mod members;
 mod on_the_wire;
@@ -24,80 +24,19 @@ use std::{
     time::{Duration, Instant},
 };
 
-use distchat_tests::{Chat, Lan, Machine, PATIENCE, gauge, is, is_room};
-use tokio::{runtime::Builder, sync::oneshot};
-
-use crate::{
-    budget,
-    common::{heavy, pair},
+use distchat_tests::{
+    Chat, Machine, PATIENCE, gauge,
+    helpers::{
+        budget,
+        chats::{heavy, pair, tcp_address},
+    },
+    is, is_room,
 };
 
 /// How long others may wait for each other's messages, as the 99th percentile.
-pub(crate) const GOAL: Duration = Duration::from_millis(100);
-
+const GOAL: Duration = Duration::from_millis(100);
 /// How much a node's memory may grow, in bytes, whatever others send.
-pub(crate) const GROWTH: u64 = 10 * 1024 * 1024;
-
-/// Returns where a node listens for TCP: on another interface if it has one, as on a LAN, otherwise on the loopback
-/// interface.
-pub(crate) fn tcp(chat: &Chat) -> SocketAddr {
-    let listen = chat.ready("listen");
-    let addresses = listen.as_array().unwrap().iter().filter_map(|address| address.as_str());
-    let mut found: Vec<SocketAddr> = addresses.filter_map(parse_tcp).collect();
-    found.sort_by_key(|address| address.ip().is_loopback());
-    *found.first().expect("it listens for TCP")
-}
-
-/// Reads a multiaddress such as `/ip4/127.0.0.1/tcp/7650`.
-fn parse_tcp(address: &str) -> Option<SocketAddr> {
-    let parts: Vec<&str> = address.split('/').collect();
-    let [_, _, ip, "tcp", port, ..] = parts[..] else { return None };
-    format!("{ip}:{port}").parse().ok()
-}
-
-/// Runs what hostile peers do, on a thread of its own, for as long as `work` takes.
-pub(crate) fn meanwhile<T>(hostile: impl Future<Output = ()> + Send, work: impl FnOnce() -> T) -> T {
-    let (stop, stopped) = oneshot::channel();
-    thread::scope(|scope| {
-        // Dropping this ends the hostile thread. That must also happen after a panic, or the scope would wait for ever.
-        let _stop = Stop(stop);
-        scope.spawn(|| until(hostile, stopped));
-        work()
-    })
-}
-
-/// Like [`meanwhile`], but the hostile peers are on a host of a LAN.
-pub(crate) fn meanwhile_on<T>(
-    lan: &Lan,
-    host: usize,
-    hostile: impl Future<Output = ()> + Send,
-    work: impl FnOnce() -> T,
-) -> T {
-    let (stop, stopped) = oneshot::channel();
-    thread::scope(|scope| {
-        let _stop = Stop(stop);
-        scope.spawn(|| lan.on(host, || until(hostile, stopped)));
-        work()
-    })
-}
-
-/// Ends the hostile thread when it is dropped.
-struct Stop(#[expect(dead_code, reason = "it is there to be dropped")] oneshot::Sender<()>);
-
-fn until(hostile: impl Future<Output = ()>, stopped: oneshot::Receiver<()>) {
-    // A single thread, because only this one is in the host's network namespace.
-    Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
-        tokio::select! {
-            () = hostile => {}
-            _ = stopped => {}
-        }
-    });
-}
-
-/// Runs what a hostile peer does to its end.
-pub(crate) fn run<T>(hostile: impl Future<Output = T>) -> T {
-    Builder::new_current_thread().enable_all().build().unwrap().block_on(hostile)
-}
+const GROWTH: u64 = 10 * 1024 * 1024;
 
 /// A node's memory, to be compared with its peak from then on. So memory that is taken for a moment and given back
 /// counts, too. There can be only one of these for a node at a time.
@@ -138,7 +77,7 @@ impl Memory {
 
 /// Waits until the hostile peers have counted `wanted` of something.
 #[track_caller]
-pub(crate) fn wait_counted(what: &str, counted: &AtomicUsize, wanted: usize) {
+fn wait_counted(what: &str, counted: &AtomicUsize, wanted: usize) {
     let deadline = Instant::now() + PATIENCE;
     while counted.load(Ordering::Relaxed) < wanted {
         assert!(Instant::now() < deadline, "{counted:?} {what}, not {wanted}");
@@ -149,7 +88,7 @@ pub(crate) fn wait_counted(what: &str, counted: &AtomicUsize, wanted: usize) {
 /// Waits until the hostile peers have made `wanted` connections. That takes as long as the machine needs, so only a
 /// standstill fails.
 #[track_caller]
-pub(crate) fn wait_connections(what: &str, counted: &AtomicUsize, wanted: usize) {
+fn wait_connections(what: &str, counted: &AtomicUsize, wanted: usize) {
     for count in 1..=wanted {
         wait_counted(what, counted, count);
     }
@@ -157,7 +96,7 @@ pub(crate) fn wait_connections(what: &str, counted: &AtomicUsize, wanted: usize)
 
 /// Waits until one of the node's own counters has reached `enough`. Returns its value.
 #[track_caller]
-pub(crate) fn wait_counter(chat: &Chat, name: &str, enough: usize) -> u64 {
+fn wait_counter(chat: &Chat, name: &str, enough: usize) -> u64 {
     let deadline = Instant::now() + PATIENCE;
     loop {
         let counters = chat.ask("/counters", "counters");
@@ -188,14 +127,14 @@ impl Scene {
         let machine = Machine::loopback();
         let (ann, bob) = pair(&machine, &["general"]);
         warm_up(&bob, &ann);
-        let node = tcp(&ann);
+        let node = tcp_address(&ann);
         let memory = Memory::of(&ann);
         Self { _alone: alone, _machine: machine, ann, bob, node, memory }
     }
 }
 
 /// Lets one chat say something to the other, so that memory that is needed only once has been taken.
-pub(crate) fn warm_up(one: &Chat, other: &Chat) {
+fn warm_up(one: &Chat, other: &Chat) {
     for n in 0..50 {
         one.say_and_wait(&format!("{n} to warm up"));
     }
@@ -203,7 +142,7 @@ pub(crate) fn warm_up(one: &Chat, other: &Chat) {
 }
 
 /// Lets one chat say `count` things, 200 a second, and waits until the other has received them all.
-pub(crate) fn talk(from: &Chat, to: &Chat, topic: &str, count: usize) {
+fn talk(from: &Chat, to: &Chat, topic: &str, count: usize) {
     let mark = to.mark();
     thread::scope(|scope| {
         scope.spawn(|| {
@@ -267,7 +206,7 @@ impl Waits {
 }
 
 /// Waits until both hold the same messages.
-pub(crate) fn agree(one: &Chat, other: &Chat) {
+fn agree(one: &Chat, other: &Chat) {
     let deadline = Instant::now() + PATIENCE;
     while one.fingerprint() != other.fingerprint() {
         assert!(Instant::now() < deadline, "{:?} and {:?}", one.fingerprint(), other.fingerprint());

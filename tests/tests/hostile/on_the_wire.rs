@@ -3,16 +3,16 @@
 use std::net::SocketAddr;
 
 use distchat_crdt::{RoomId, RoomName};
-use distchat_tests::{Chat, Machine, Mark, PATIENCE, TcpProxy, UdpProxy, is};
+use distchat_tests::{Chat, Machine, Mark, PATIENCE, TcpProxy, UdpProxy, helpers::chats::tcp_address, is};
 
-use crate::hostile::{agree, tcp};
+use super::agree;
 
 const ROOM: &str = "the-back-room-of-the-tavern";
 
 /// Starts two chats on machines of their own. They know each other only through a relay that the attacker controls.
 fn apart() -> (Chat, Chat, TcpProxy) {
     let ann = Machine::loopback().chat("ann").nick("annabelle").room(ROOM).start();
-    let proxy = TcpProxy::new(tcp(&ann), usize::MAX);
+    let proxy = TcpProxy::new(tcp_address(&ann), usize::MAX);
     let address = format!("/ip4/127.0.0.1/tcp/{}", proxy.address().port());
     let bob = Machine::loopback().chat("bob").nick("robert").room(ROOM).options(["--connect", &address]).start();
     ann.wait_peers(1);

@@ -10,15 +10,19 @@ use std::{
 use distchat_crdt::{RoomId, RoomName};
 use distchat_hostile::{Awaiting, Connection, Forger, Member, Rpc};
 use distchat_node::probe::PROBE_PROTOCOL;
-use distchat_tests::{Chat, Machine, PATIENCE, is, skip};
+use distchat_tests::{
+    Chat, Machine, PATIENCE,
+    helpers::{
+        chats::{pair, tcp_address},
+        hostile::{meanwhile_on, run_hostile},
+        wait::eventually,
+    },
+    is, skip,
+};
 use futures::AsyncWriteExt;
 use tokio::time::sleep;
 
-use crate::{
-    common::pair,
-    files::eventually,
-    hostile::{meanwhile_on, run, talk, tcp},
-};
+use super::talk;
 
 /// What a web page can make a browser send to a port of its user's machine.
 const BY_A_BROWSER: [&str; 4] = [
@@ -48,7 +52,7 @@ fn a_web_page_gets_nothing_out_of_a_node() {
     let (ann, bob) = pair(&machine, &["general"]);
     let before = ann.fingerprint();
     for request in BY_A_BROWSER {
-        let answer = String::from_utf8_lossy(&browse(tcp(&ann), request)).into_owned();
+        let answer = String::from_utf8_lossy(&browse(tcp_address(&ann), request)).into_owned();
         // The node sends only the greeting that everybody gets, and nothing that a browser would take for an answer.
         assert!(!answer.contains("HTTP/") && answer.len() < 64, "{request:?} is answered by {answer:?}");
     }
@@ -81,10 +85,10 @@ fn nodes_of_other_versions_are_named_and_left_alone() {
     const OTHERS: [(&str, &str); 2] = [("distchat/0.3.0", "/distchat/sync/1"), ("distchat/9.9.9", "/distchat/sync/3")];
     let machine = Machine::loopback();
     let (ann, bob) = pair(&machine, &["general"]);
-    let node = tcp(&ann);
+    let node = tcp_address(&ann);
     for (agent, protocol) in OTHERS {
         for _ in 0..5 {
-            run(async {
+            run_hostile(async {
                 let mut connection =
                     Connection::calling_itself(node, agent.to_owned(), protocols(protocol)).await.unwrap();
                 tokio::time::timeout(PATIENCE, connection.ended()).await.expect("it is sent away");
@@ -143,9 +147,9 @@ fn a_node_of_another_version_on_the_lan_is_met_once() {
 fn traffic_before_identify_is_not_charged() {
     let machine = Machine::loopback();
     let ann = machine.chat("ann").room("general").start();
-    let node = tcp(&ann);
+    let node = tcp_address(&ann);
     let topic = RoomId::of(&RoomName::parse("general").unwrap()).topic().to_string();
-    run(async {
+    run_hostile(async {
         let mut connection = Connection::unnamed(node).await.unwrap();
         let mut gossip = connection.speaking("/meshsub/1.1.0").await.unwrap();
         // Until the node has the room's topic itself, it does not try to read what is sent there.
@@ -173,8 +177,8 @@ fn names_from_strangers_never_reach_a_terminal_raw() {
     const NASTY: &str = "distchat/\u{1b}]0;owned\u{7}\u{1b}[2J\u{202e}gnp\u{9b}31m\u{0}";
     let machine = Machine::loopback();
     let ann = machine.chat("ann").room("general").options(["--log", "trace"]).start();
-    let node = tcp(&ann);
-    run(async {
+    let node = tcp_address(&ann);
+    run_hostile(async {
         let protocols = vec!["/ipfs/id/1.0.0".to_owned(), format!("/distchat/sync/{NASTY}")];
         let mut strange = Connection::calling_itself(node, NASTY.to_owned(), protocols).await.unwrap();
         tokio::time::timeout(PATIENCE, strange.ended()).await.expect("it is sent away");
@@ -207,9 +211,9 @@ fn names_from_strangers_never_reach_a_terminal_raw() {
 fn peer_that_enters_and_disconnects_is_not_listed() {
     let machine = Machine::loopback();
     let ann = machine.chat("ann").room("general").start();
-    let node = tcp(&ann);
+    let node = tcp_address(&ann);
     let general = RoomId::of(&RoomName::parse("general").unwrap());
-    run(async {
+    run_hostile(async {
         for n in 0..60 {
             // The node may refuse the connection, because there are too many.
             let _ = Member::passing_by(node, general, Duration::from_millis(n % 6)).await;

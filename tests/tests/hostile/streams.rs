@@ -11,10 +11,11 @@ use std::{
 
 use distchat_crdt::{RoomId, RoomName, sync::SYNC_PROTOCOL};
 use distchat_hostile::{ByHand, Rpc, WINDOW};
+use distchat_tests::helpers::hostile::meanwhile;
 use futures::future::join_all;
 use tokio::time::sleep;
 
-use crate::hostile::{GROWTH, Scene, meanwhile, talk, wait_counted};
+use super::{GROWTH, Scene, talk, wait_counted};
 
 fn general() -> RoomId {
     RoomId::of(&RoomName::parse("general").unwrap())

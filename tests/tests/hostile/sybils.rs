@@ -7,15 +7,18 @@ use std::{
 
 use distchat_crdt::{Keypair, RoomId, RoomName, sync::Request};
 use distchat_hostile::{Answers, Member};
-use distchat_tests::{PATIENCE, skip};
+use distchat_tests::{
+    PATIENCE,
+    helpers::{
+        chats::{heavy, tcp_address},
+        hostile::{meanwhile, meanwhile_on},
+    },
+    skip,
+};
 use futures::future::join_all;
 use tokio::time::sleep;
 
-use super::liars::a_tree_without_end;
-use crate::{
-    common::heavy,
-    hostile::{Scene, agree, meanwhile, meanwhile_on, talk, tcp, wait_connections},
-};
+use super::{Scene, agree, liars::a_tree_without_end, talk, wait_connections};
 
 const ADDRESSES: u8 = 20;
 const OF_EACH: usize = 50;
@@ -96,7 +99,7 @@ fn newcomer_syncs_on_a_lan_of_a_thousand_sybils() {
     let ann = lan.host(0).chat("ann").room("general").start();
     let tried = AtomicUsize::new(0);
     let entered = AtomicUsize::new(0);
-    meanwhile_on(&lan, 2, besiege(tcp(&ann), own, &tried, &entered), || {
+    meanwhile_on(&lan, 2, besiege(tcp_address(&ann), own, &tried, &entered), || {
         wait_connections("have entered", &entered, ALL / 2);
         bob.restart();
         ann.wait_text("said alone 299");

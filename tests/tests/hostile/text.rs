@@ -10,16 +10,17 @@ use distchat_crdt::{
 };
 use distchat_hostile::{Connection, Member};
 use distchat_tests::{
-    Chat, Launch, Machine, PATIENCE, Terminal, is, is_message,
+    Chat, Launch, Machine, PATIENCE, Terminal,
+    helpers::{
+        chats::tcp_address,
+        hostile::run_hostile,
+        screen::{enter, stop},
+        wait::eventually,
+    },
+    is, is_message,
     tame::{Allowed, assert_tame},
 };
 use unicode_properties::{GeneralCategory, GeneralCategoryGroup, UnicodeGeneralCategory};
-
-use crate::{
-    files::eventually,
-    hostile::{run, tcp},
-    tui::{enter, stop},
-};
 
 /// The longest body, in bytes.
 const MAX_BODY: usize = 16_384;
@@ -64,7 +65,7 @@ fn bodies() -> Vec<Vec<u8>> {
 fn say_all(somebody: &Chat, room: &str) -> usize {
     // This waits until the room is open. Before that, nobody can enter it.
     somebody.fingerprint();
-    let node = tcp(somebody);
+    let node = tcp_address(somebody);
     let room = RoomId::of(&RoomName::parse(room).unwrap());
     let now = SystemTime::UNIX_EPOCH.elapsed().unwrap().as_millis() as u64;
     let keys = Keypair::from_seed(SEED);
@@ -86,7 +87,7 @@ fn say_all(somebody: &Chat, room: &str) -> usize {
             said.push(draft.sign(&keys).unwrap());
         }
     }
-    run(async {
+    run_hostile(async {
         let connection = Connection::to(node).await.unwrap();
         let member = Member::entering(connection, room, Keypair::from_seed(SEED)).await.unwrap();
         for page in said.chunks(20) {

@@ -1,33 +1,18 @@
 //! The daemon's notifications on a desktop that is late, or missing.
 
-use std::{env, fs, process::Command, time::Instant};
+use std::{fs, time::Instant};
 
-use distchat_tests::{Chat, Machine, PATIENCE, clock::Clock, skip};
-use serde_json::json;
-
-use super::{ask, wait_lines};
-use crate::{
-    files::eventually,
-    private::{greet, wait_event},
+use distchat_tests::{
+    Chat, Machine, PATIENCE,
+    clock::Clock,
+    helpers::{
+        desktop::install_late_desktop,
+        socket::ask_socket,
+        wait::{eventually, greet, wait_event, wait_lines},
+    },
+    skip,
 };
-
-/// Stands for `notify-send`. It fails until the file `ready` exists. Its first call lasts until the file `go` does.
-const LATE_DESKTOP: &str = r#"#!/bin/sh
-cd "${0%/*}"
-if [ -e ready ]; then echo "$3" >> shown; exit 0; fi
-echo "$3" >> refused
-while [ ! -e go ] && kill -0 $PPID; do sleep 0.05; done
-exit 1
-"#;
-
-/// Returns a `PATH` that has the stand-in.
-pub(crate) fn install_late_desktop(machine: &Machine) -> String {
-    // A shell writes the stand-in: a file that a child of another test has open for writing cannot be executed.
-    let mut write = Command::new("sh");
-    write.args(["-c", "printf %s \"$0\" > notify-send && chmod +x notify-send", LATE_DESKTOP]);
-    assert!(write.current_dir(machine.directory()).status().unwrap().success());
-    format!("{}:{}", machine.directory().display(), env::var("PATH").unwrap())
-}
+use serde_json::json;
 
 #[test]
 #[ignore = "slow"]
@@ -44,7 +29,7 @@ fn late_desktop_shows_once_what_is_still_unread() {
 
     bob.say("@ann you will read this in time");
     wait_lines(&file("refused"), 1);
-    ask(&launch, "inbox-read", json!({}));
+    ask_socket(&launch, "inbox-read", json!({}));
     cem.wait_text("@ann you will read this in time");
     cem.say("@ann this stays unread");
     // The command does not wait for the desktop.
@@ -76,7 +61,7 @@ fn notification_outlasts_a_restart_and_the_senders_limit() {
     let mut ann = launch.clone().room("general").start();
     let bob = machine.chat("bob").room("general").start();
     greet(&[&ann, &bob]);
-    ask(&launch, "change-state", json!({"change": {"joined": "general"}}));
+    ask_socket(&launch, "change-state", json!({"change": {"joined": "general"}}));
 
     fs::write(file("go"), "").unwrap();
     bob.say("@ann number 1");
@@ -106,7 +91,7 @@ fn notification_outlasts_a_restart_and_the_senders_limit() {
     };
     say_beyond_limit("@ann number 4");
     let newest = say_beyond_limit("@ann number 5");
-    ask(&launch, "inbox-mark", json!({"room": "general", "key": newest, "unread": false}));
+    ask_socket(&launch, "inbox-mark", json!({"room": "general", "key": newest, "unread": false}));
     clock.set("+1m");
     assert_eq!(wait_lines(&file("shown"), 4)[3..], ["bob in general (several messages)"]);
 }

@@ -1,16 +1,20 @@
 //! What was written before the user joined is not news.
 
 use distchat_node::Key;
-use distchat_tests::{Chat, Machine, skip};
+use distchat_tests::{
+    Chat, Machine,
+    helpers::{
+        command::run,
+        devices::link,
+        socket::ask_socket,
+        team::{GENERAL, invite},
+        wait::eventually,
+    },
+    skip,
+};
 use serde_json::json;
 
-use super::{ask, items};
-use crate::{
-    devices::link,
-    files::eventually,
-    private::run,
-    team::{GENERAL, invite},
-};
+use super::items;
 
 /// Waits for four old calls and a new one, of which only the new one may be unread.
 fn assert_one_is_news(chat: &Chat) {
@@ -19,7 +23,7 @@ fn assert_one_is_news(chat: &Chat) {
         items.len() == 5 && items.iter().filter(|item| item["unread"] == true).count() == 1
     });
     assert_eq!(items(chat)[0]["line"]["concern"], "mention");
-    assert_eq!(ask(chat.launch(), "unread", json!({"room": GENERAL}))["unread"]["mentions"], 1);
+    assert_eq!(ask_socket(chat.launch(), "unread", json!({"room": GENERAL}))["unread"]["mentions"], 1);
 }
 
 #[test]
@@ -43,7 +47,7 @@ fn only_mentions_since_the_join_are_unread_also_on_a_later_device() {
     let mut bob = machine.chat("bob").clock("-1h").start();
     bob.ask(&format!("/accept {invitation}"), "joined");
     // A window does this when it shows the room before the history has come.
-    ask(bob.launch(), "change-state", json!({"change": {"read": {"room": GENERAL, "up_to": Key::MIN}}}));
+    ask_socket(bob.launch(), "change-state", json!({"change": {"read": {"room": GENERAL, "up_to": Key::MIN}}}));
     run(ann.launch(), &["send", GENERAL, "@bob welcome", "--linger", "0"]);
     assert_one_is_news(&bob);
 

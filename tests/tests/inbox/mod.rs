@@ -1,39 +1,24 @@
 //! Notifications without a window, and the inbox together with other features.
 
-pub(crate) mod desktop;
+mod desktop;
 mod history;
 
-use std::{fs, os::unix::fs::PermissionsExt, path::Path};
+use std::{fs, os::unix::fs::PermissionsExt};
 
-use distchat_tests::{Chat, Launch, Machine, PATIENCE};
+use distchat_tests::{
+    Chat, Machine, PATIENCE,
+    helpers::{
+        command::{run, texts},
+        devices::link,
+        socket::{RawSocket, ask_socket},
+        team::{GENERAL, create_team},
+        wait::{eventually, greet, wait_lines},
+    },
+};
 use serde_json::{Value, json};
 
-use crate::{
-    cli::daemon::RawSocket,
-    devices::link,
-    files::eventually,
-    private::{greet, run},
-    team::{GENERAL, create_team},
-};
-
-pub(crate) fn ask(launch: &Launch, verb: &str, mut request: Value) -> Value {
-    request["id"] = 1.into();
-    request["do"] = verb.into();
-    request["teams"] = true.into();
-    let (mut raw, _) = RawSocket::attach(launch);
-    let answer = raw.ask(request);
-    assert!(answer["problem"].is_null(), "{answer}");
-    answer["answer"].clone()
-}
-
 fn items(chat: &Chat) -> Vec<Value> {
-    ask(chat.launch(), "inbox", json!({"at_most": 9}))["items"].as_array().unwrap().clone()
-}
-
-pub(crate) fn wait_lines(file: &Path, count: usize) -> Vec<String> {
-    let text = || fs::read_to_string(file).unwrap_or_default();
-    eventually(&format!("{file:?} has {count} lines"), || text().matches('\n').count() >= count);
-    text().lines().map(str::to_owned).collect()
+    ask_socket(chat.launch(), "inbox", json!({"at_most": 9}))["items"].as_array().unwrap().clone()
 }
 
 #[test]
@@ -62,7 +47,7 @@ fn daemon_notifies_the_desktop_and_a_command_once() {
     assert_eq!(event(2)["reason"], "invitation");
     assert_eq!(wait_lines(&desktop, 2), ["$(bob) in general", "$(bob) invites you to plans"]);
 
-    ask(&launch, "change-state", json!({"change": {"joined": "general"}}));
+    ask_socket(&launch, "change-state", json!({"change": {"joined": "general"}}));
     ann.stop();
     daemon.stop();
     bob.say_and_wait("@all while you were away");
@@ -88,24 +73,26 @@ fn bots_command_is_not_run_for_replies_after_its_mention() {
     let root = bob.say_and_wait("lunch?").id;
     let reply = |text: &str| {
         let post = json!({"do": "reply", "to": root, "text": text});
-        ask(bob.launch(), "post", json!({"room": "general", "post": post}))
+        ask_socket(bob.launch(), "post", json!({"room": "general", "post": post}))
     };
 
     reply("@bot roll");
     wait_lines(&events, 1);
     reply("pizza");
-    eventually("the reply has arrived", || crate::private::texts(&launch, "general").contains(&"pizza".to_owned()));
-    let listed = ask(&launch, "inbox", json!({"at_most": 9}));
+    eventually("the reply has arrived", || texts(&launch, "general").contains(&"pizza".to_owned()));
+    let listed = ask_socket(&launch, "inbox", json!({"at_most": 9}));
     assert!(!listed.to_string().contains("pizza"), "{listed}");
     bob.say("@bot again");
     let second: Value = serde_json::from_str(&wait_lines(&events, 2)[1]).unwrap();
     assert_eq!(second["text"], "@bot again");
 
     // Once a person has opened the inbox, a mention follows its thread.
-    ask(&launch, "inbox-cards", json!({"at_most": 9}));
+    ask_socket(&launch, "inbox-cards", json!({"at_most": 9}));
     reply("@bot which one?");
     reply("salami");
-    eventually("the reply is listed", || ask(&launch, "inbox", json!({"at_most": 9})).to_string().contains("salami"));
+    eventually("the reply is listed", || {
+        ask_socket(&launch, "inbox", json!({"at_most": 9})).to_string().contains("salami")
+    });
 }
 
 #[test]
@@ -117,7 +104,7 @@ fn devices_share_the_level_and_what_is_unread() {
     let laptop = machine.chat("laptop").room("general");
     link(desk.launch(), &laptop);
     let laptop = laptop.start();
-    let change = |chat: &Chat, change: Value| ask(chat.launch(), "change-state", json!({"change": change}));
+    let change = |chat: &Chat, change: Value| ask_socket(chat.launch(), "change-state", json!({"change": change}));
     let wait_item = |chat: &Chat, unread: bool, notifies: bool| {
         eventually(&format!("unread: {unread}, notifies: {notifies}"), || {
             items(chat).iter().any(|item| item["unread"] == unread && (item["line"]["notifies"] == true) == notifies)
@@ -139,17 +126,17 @@ fn devices_share_the_level_and_what_is_unread() {
     change(&laptop, json!({"unread": {"room": "general", "from": key}}));
     change(&laptop, json!({"notify": {"room": "general", "level": "mentions"}}));
     wait_item(&desk, true, true);
-    ask(desk.launch(), "inbox-read", json!({}));
+    ask_socket(desk.launch(), "inbox-read", json!({}));
     wait_item(&laptop, false, true);
 
     let wait_thread = |chat: &Chat, field: &str, value: Value| {
         eventually(&format!("the thread's {field} is {value}"), || {
-            ask(chat.launch(), "thread-status", json!({"room": "general", "key": key}))["status"][field] == value
+            ask_socket(chat.launch(), "thread-status", json!({"room": "general", "key": key}))["status"][field] == value
         });
     };
-    ask(desk.launch(), "thread-level", json!({"room": "general", "key": key, "level": "followed"}));
+    ask_socket(desk.launch(), "thread-level", json!({"room": "general", "key": key, "level": "followed"}));
     wait_thread(&laptop, "following", json!(true));
-    let reply = || ask(bob.launch(), "reply", json!({"room": "general", "to": key, "text": "a reply"}));
+    let reply = || ask_socket(bob.launch(), "reply", json!({"room": "general", "to": key, "text": "a reply"}));
     reply();
     let last = reply()["message"]["key"].clone();
     for chat in [&desk, &laptop] {
@@ -159,18 +146,21 @@ fn devices_share_the_level_and_what_is_unread() {
     change(&desk, json!({"read": {"room": "general", "up_to": last}}));
     eventually("the room's position has arrived", || items(&laptop).iter().all(|item| item["unread"] == false));
     wait_thread(&laptop, "unread", json!(2));
-    ask(desk.launch(), "thread-read", json!({"room": "general", "key": key}));
+    ask_socket(desk.launch(), "thread-read", json!({"room": "general", "key": key}));
     wait_thread(&laptop, "unread", json!(0));
-    ask(laptop.launch(), "reply-unread", json!({"room": "general", "key": last}));
+    ask_socket(laptop.launch(), "reply-unread", json!({"room": "general", "key": last}));
     wait_thread(&desk, "first_unread", last);
 
     // A mention in the user's own thread outlasts reading the room on the other device.
-    let root = ask(desk.launch(), "say", json!({"room": "general", "text": "second topic"}))["message"]["key"].clone();
+    let root =
+        ask_socket(desk.launch(), "say", json!({"room": "general", "text": "second topic"}))["message"]["key"].clone();
     bob.wait_text("second topic");
     let [_, mention, newest] = ["one", "@ann please sign", "three"].map(|text| {
-        ask(bob.launch(), "reply", json!({"room": "general", "to": root, "text": text}))["message"]["key"].clone()
+        ask_socket(bob.launch(), "reply", json!({"room": "general", "to": root, "text": text}))["message"]["key"]
+            .clone()
     });
-    let card = |chat: &Chat| ask(chat.launch(), "inbox-cards", json!({"at_most": 1}))["inbox"]["cards"][0].clone();
+    let card =
+        |chat: &Chat| ask_socket(chat.launch(), "inbox-cards", json!({"at_most": 1}))["inbox"]["cards"][0].clone();
     for chat in [&desk, &laptop] {
         eventually("the replies are unread", || card(chat)["unread"] == 3);
     }

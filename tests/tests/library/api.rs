@@ -8,7 +8,7 @@ use distchat_node::{
     probe::{self, Answer, AskError, Link, Outcome, Prober, Refusal, Request, Unmet, Via},
 };
 
-use crate::library::start;
+use super::start;
 
 async fn offline() -> (Node, Room) {
     let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await.unwrap();

@@ -4,7 +4,7 @@ use distchat_node::{
     Body, Change, Delivery, Event, FileState, GuestId, Key, Line, MAX_BATCH, MAX_BODY, Node, Page, Post, PostToken,
     Room, RoomError, RoomState, StateChange, Subscription, Update,
 };
-use distchat_tests::PATIENCE;
+use distchat_tests::{PATIENCE, helpers::random::Random};
 
 use super::{start, start_at};
 
@@ -89,7 +89,7 @@ async fn changes_add_up_to_the_lines_in_any_order_of_arrival() {
         post(&room, Post::Nick { nick: format!("name {n}") }).await;
     }
     let mut messages = room.export(None, 1 << 20).await.unwrap().messages;
-    let mut random = crate::random::Random::new();
+    let mut random = Random::seeded();
     for _ in 0..10 {
         random.shuffle(&mut messages);
         let (node, room) = open("bob").await;

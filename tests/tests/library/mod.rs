@@ -17,7 +17,7 @@ use std::{
 use distchat_node::{Config, Event, Events, Form, Key, Message, Node, Receipt, Room, RoomError, SyncState};
 
 /// Starts a node in memory that no other node can find.
-pub(crate) async fn start(name: &str) -> Node {
+async fn start(name: &str) -> Node {
     start_at(name, None).await
 }
 

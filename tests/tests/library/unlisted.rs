@@ -8,6 +8,8 @@ use distchat_node::{
 use distchat_tests::PATIENCE;
 use tokio::time::{interval, timeout};
 
+use super::after;
+
 fn builder(nick: &str) -> Builder {
     let builder = Node::builder().memory(true).mdns(false).same_machine(false).conversations(true).nick(nick);
     builder.listen(vec!["/ip4/127.0.0.1/tcp/0".parse().unwrap()])
@@ -95,7 +97,7 @@ async fn added_colleague_gets_members_and_news_but_no_direct_message() {
     let early = deal.broadcast("@bob, does cyd know?").await.unwrap();
     let unreached = ann.teams().unreached(deal.name(), early.key..=early.key).await.unwrap();
     assert_eq!(unreached.iter().map(|person| person.author).collect::<Vec<_>>(), [bob.author()]);
-    super::after(early).await;
+    after(early).await;
 
     let mut updates = bob.subscribe();
     ann.invite(deal.name(), bob.author()).await.unwrap();
@@ -223,13 +225,13 @@ async fn offline_member_finds_the_group_by_its_invitation_and_writes_after_a_rem
     assert_eq!(group_at_bob.name(), group.name());
     assert_eq!(title(&bob, &group).await.unwrap(), "ann, cyd");
 
-    super::after(group_at_bob.broadcast("in time").await.unwrap()).await;
+    after(group_at_bob.broadcast("in time").await.unwrap()).await;
     ann.teams().change("acme", TeamChange::Remove(bob.author())).await.unwrap();
     // His invitation is still in the outbox, and must not make him a contact.
     ann.hand_over().await.unwrap();
     let contact = ann.contacts().into_iter().find(|contact| contact.author == bob.author()).unwrap();
     assert_eq!(contact.standing, Standing::Request);
-    super::after(general.broadcast("bob is out").await.unwrap()).await;
+    after(general.broadcast("bob is out").await.unwrap()).await;
     group_at_bob.broadcast("too late").await.unwrap();
     carry(&group_at_bob, &group).await;
     let lines = group.lines(Page::Newest(9)).await.unwrap();

@@ -9,15 +9,21 @@ use std::{
 
 use distchat_crdt::{RoomId, RoomName, sync::GossipKey};
 use distchat_hostile::{Connection, Rpc};
-use distchat_tests::{Machine, PATIENCE, is_message, skip};
+use distchat_tests::{
+    Machine, PATIENCE,
+    helpers::{
+        chats::{pair, tcp_address},
+        command::{attempt, objects, run, texts},
+        hostile::meanwhile_on,
+        private::{create_private_team, invitation_to},
+        wait::{eventually, greet, room_of, wait_event},
+    },
+    is_message, skip,
+};
 use futures::AsyncWriteExt;
 use serde_json::Value;
 
-use super::{greet, invitation_to, objects, room_of, run, secret, team, texts, wait_event, with_typo};
-use crate::{
-    common::pair,
-    hostile::{meanwhile_on, tcp},
-};
+use super::{secret, with_typo};
 
 #[test]
 #[ignore = "slow"]
@@ -33,7 +39,7 @@ fn outsider_gets_no_text_and_members_print_no_secret() {
     let invitation = invitation_to(ann.launch(), "p/team");
     let id = RoomId::of(&RoomName::parse(&invitation).unwrap());
 
-    let node = tcp(&ann);
+    let node = tcp_address(&ann);
     let heard = Mutex::new(Vec::new());
     let listen = async {
         let connection = Connection::to(node).await.unwrap();
@@ -97,7 +103,7 @@ fn removed_member_reads_nothing_new_and_an_absent_one_follows() {
     let launch = |host, name| lan.host(host).chat(name).room(name).start();
     let [mut ann, bob, mut cem, eve] =
         [(0, "ann"), (1, "bob"), (2, "cem"), (3, "eve")].map(|(host, name)| launch(host, name));
-    team(&[&ann, &bob, &cem, &eve]);
+    create_private_team(&[&ann, &bob, &cem, &eve]);
     greet(&[&ann, &bob, &cem, &eve]);
     cem.stop();
 
@@ -127,8 +133,8 @@ fn removed_member_reads_nothing_new_and_an_absent_one_follows() {
     assert_eq!(refused.code, Some(1), "{refused:?}");
     assert!(refused.stderr.concat().contains("has moved to a new room"), "{refused:?}");
 
-    let alone = || crate::years::attempt(eve.launch(), &["history", "p/team", "--sync"]).code == Some(7);
-    crate::files::eventually("those who have followed shut her out", alone);
+    let alone = || attempt(eve.launch(), &["history", "p/team", "--sync"]).code == Some(7);
+    eventually("those who have followed shut her out", alone);
     assert!(!eve.events().iter().any(|event| is_message(event, "without eve") || event["event"] == "invited"));
 }
 
@@ -172,7 +178,7 @@ fn text_for_an_unknown_alias_goes_nowhere() {
 #[test]
 fn client_that_does_not_ask_sees_no_alias() {
     let (ann, bob) = pair(&Machine::loopback(), &["general"]);
-    team(&[&ann, &bob]);
+    create_private_team(&[&ann, &bob]);
     let mut socket = UnixStream::connect(ann.launch().profile_dir().join("socket")).unwrap();
     socket.set_read_timeout(Some(PATIENCE)).unwrap();
     let mut lines = BufReader::new(socket.try_clone().unwrap()).lines();

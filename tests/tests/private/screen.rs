@@ -1,9 +1,16 @@
 //! Private rooms, conversations and edits in the full-screen chat.
 
-use distchat_tests::{Key, Machine};
+use distchat_tests::{
+    Key, Machine,
+    helpers::{
+        command::author,
+        private::invitation_to,
+        screen::{SIZE, bar, click, enter, sit, stop, wait_gone, wait_room, wait_typed},
+        wait::{room_of, wait_complete, wait_event},
+    },
+};
 
-use super::{invitation_to, room_of, secret, wait_complete, wait_event};
-use crate::tui::{SIZE, bar, click, enter, sit, stop, wait_gone, wait_room, wait_typed};
+use super::secret;
 
 #[test]
 fn screen_says_who_can_read_and_never_shows_the_secret() {
@@ -14,7 +21,7 @@ fn screen_says_who_can_read_and_never_shows_the_secret() {
     let invitation = invitation_to(bob.launch(), "p/team");
     let mut ann = sit(machine.chat("ann").room("general"), SIZE);
     assert!(ann.screen().row(0).ends_with("open to this network"));
-    bob.send(&format!("/invite {}", super::author(&machine.chat("ann"))));
+    bob.send(&format!("/invite {}", author(&machine.chat("ann"))));
     ann.wait_text("invites you to the private room team");
     enter(&ann, "/accept");
     ann.wait_text("the plan");

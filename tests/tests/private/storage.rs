@@ -8,16 +8,24 @@ use distchat_crdt::{
     clock::{Clocks, Now},
     kind,
 };
-use distchat_tests::{Launch, Machine, skip};
+use distchat_tests::{
+    Launch, Machine,
+    helpers::{
+        chats::pair,
+        command::{run, texts},
+        private::create_private_team,
+        wait::greet,
+    },
+    skip,
+};
 
-use super::{greet, run, secret, team, texts};
-use crate::common::pair;
+use super::secret;
 
 /// Returns a profile with `p/team` and `dm/bob`, and the invitation to the first. No node runs.
 fn profile(machine: &Machine) -> (Launch, String) {
     let (mut ann, mut bob) = pair(machine, &["general"]);
     greet(&[&ann, &bob]);
-    let invitation = team(&[&ann, &bob]);
+    let invitation = create_private_team(&[&ann, &bob]);
     bob.say("plans of the team");
     bob.send("/msg ann plans of us two");
     ann.wait_text("plans of the team");

@@ -2,13 +2,14 @@
 
 use std::{env, fs, process::Command};
 
-use distchat_tests::{Launch, Machine};
-
-use super::{greet, run, texts};
-use crate::{
-    common::pair,
-    files::eventually,
-    tui::{SIZE, sit, wait_company, wait_typed},
+use distchat_tests::{
+    Launch, Machine,
+    helpers::{
+        chats::pair,
+        command::{author, run, texts},
+        screen::{SIZE, sit, wait_company, wait_typed},
+        wait::{eventually, greet},
+    },
 };
 
 /// Whether the search index or its log has this word. The index may share a word's first letters with its neighbour.
@@ -76,7 +77,7 @@ fn notification_has_no_message_on_its_command_line() {
     ann.focus(false);
     ann.type_text("x");
     wait_typed(&ann, "x");
-    run(bob.launch(), &["send", &format!("dm/{}", super::author(&launch)), "zq1swordfish"]);
+    run(bob.launch(), &["send", &format!("dm/{}", author(&launch)), "zq1swordfish"]);
     let called = || fs::read_to_string(&calls).unwrap_or_default();
     eventually("a notification", || called().ends_with('\n'));
     assert!(!called().contains("swordfish"), "{}", called());

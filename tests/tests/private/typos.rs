@@ -2,14 +2,19 @@
 
 use std::fs;
 
-use distchat_tests::{Key, Launch, Machine, Terminal};
-
-use super::{greet, run, secret, team, texts};
-use crate::{
-    common::pair,
-    random::Random,
-    tui::{SIZE, enter, stop, wait_room},
+use distchat_tests::{
+    Key, Launch, Machine, Terminal,
+    helpers::{
+        chats::pair,
+        command::{run, texts},
+        private::create_private_team,
+        random::Random,
+        screen::{SIZE, enter, stop, wait_room},
+        wait::greet,
+    },
 };
+
+use super::secret;
 
 const SESSIONS: usize = 45;
 
@@ -153,12 +158,12 @@ fn random_commands_with_typos_give_an_outsider_nothing_private() {
     let machine = Machine::loopback();
     let (ann, bob) = pair(&machine, &["general"]);
     greet(&[&ann, &bob]);
-    let invitation = team(&[&ann, &bob]);
+    let invitation = create_private_team(&[&ann, &bob]);
     let launch = machine.chat("ann").options(["--linger", "0"]);
     run(&launch, &["send", "dm/bob", "hello"]);
     let mut user = User {
         launch,
-        random: Random::new(),
+        random: Random::seeded(),
         invitation,
         private: Vec::new(),
         public: Vec::new(),

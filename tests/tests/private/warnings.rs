@@ -1,9 +1,18 @@
 //! What commands say when something private is about to become public, and what they never print.
 
-use distchat_tests::{Launch, Machine, Terminal};
+use distchat_tests::{
+    Launch, Machine, Terminal,
+    helpers::{
+        chats::pair,
+        command::{run, texts},
+        private::{create_private_team, invitation_to},
+        screen::enter,
+        team::create_team,
+        wait::greet,
+    },
+};
 
-use super::{greet, invitation_to, run, secret, team, texts};
-use crate::{common::pair, tui::enter};
+use super::secret;
 
 /// Returns a profile with `p/team`, and the invitation to that.
 fn profile() -> (Launch, String) {
@@ -25,7 +34,7 @@ fn stderr(launch: &Launch, command: &[&str], input: &str) -> String {
 fn public_namesake_of_a_private_room_is_named_as_public() {
     let (mut ann, bob) = pair(&Machine::loopback(), &["general"]);
     greet(&[&ann, &bob]);
-    team(&[&ann]);
+    create_private_team(&[&ann]);
     run(ann.launch(), &["send", "dm/bob", "hi"]);
     let launch = ann.launch().clone().options(["--linger", "0"]);
     for (command, alias) in [
@@ -128,7 +137,7 @@ fn person_is_asked_before_posting_in_a_new_public_namesake() {
     let gus = machine.chat("gus").start();
     let ana = machine.chat("ana").nick("Ana Lopez").start();
     let namesake = machine.chat("ruiz").nick("Ana Ruiz").start();
-    crate::team::create_team(&[&gus, &ana, &namesake], "");
+    create_team(&[&gus, &ana, &namesake], "");
     let launch = gus.launch().clone().without_rooms().options(["--linger", "0"]);
     run(&launch, &["private", "plans"]);
     let start = |line: &str| Terminal::start_typed(launch.clone().plain().options(line.split(' ')), (200, 24));

@@ -114,6 +114,14 @@ fn sibling_folders_form_no_circle() {
 }
 
 #[test]
+fn no_folder_of_tests_imports_another() {
+    for (from, to) in imports(&workspace().join("tests/tests")) {
+        let (importer, imported) = (from.join("::"), to.join("::"));
+        assert_eq!(from[0], to[0], "{importer} imports {imported}, which belongs in tests/src/helpers");
+    }
+}
+
+#[test]
 fn folders_stay_small() {
     let mut files: BTreeMap<PathBuf, usize> = BTreeMap::new();
     for file in ["crdt", "examples", "node", "tests"].iter().flat_map(|tree| sources(&workspace().join(tree))) {

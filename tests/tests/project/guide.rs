@@ -5,10 +5,9 @@ use std::{fs, os::unix::fs::PermissionsExt, path::PathBuf};
 use distchat_tests::{
     Key, Launch, Machine, Screen, Terminal,
     binary::{self, workspace},
+    helpers::wait::eventually,
     skip,
 };
-
-use crate::files::eventually;
 
 /// Returns a shell block of a page, counted from 0.
 fn block(page: &str, index: usize) -> String {

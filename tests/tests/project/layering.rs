@@ -20,6 +20,7 @@ fn dependencies_point_one_way() {
 
     let allowed: BTreeMap<&str, &[&str]> = BTreeMap::from([
         ("distchat-crdt", &[][..]),
+        ("distchat-crdt-tests", &["distchat-crdt"]),
         ("distchat-node", &["distchat-crdt"]),
         ("distchat-client", &["distchat-crdt", "distchat-node", "distchat-samples"]),
         ("distchat-lab", &["distchat-crdt", "distchat-node"]),

@@ -41,3 +41,17 @@ fn every_claim_names_a_test_that_exists() {
     }
     assert!(claims.len() > 30, "{}", claims.len());
 }
+
+#[test]
+fn variants_exist_and_hold_no_claim_or_promise() {
+    let claims = fs::read_to_string(workspace().join("docs/internals/claims.md")).unwrap();
+    let variants = fs::read_to_string(workspace().join(".ci/variants")).unwrap();
+    for test in variants.lines().filter(|line| !line.starts_with('#')) {
+        let (path, name) = source(test);
+        let source = fs::read_to_string(&path).unwrap_or_default();
+        assert!(source.contains(&format!("fn {name}(")), "there is no test {test}");
+        let is_promise = test.starts_with("release::") || test.starts_with("snapshots::");
+        let is_claim = claims.contains(&format!("`{test}`"));
+        assert!(!is_promise && !is_claim, "`.ci/run` must keep {test}");
+    }
+}

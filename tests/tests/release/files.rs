@@ -8,10 +8,13 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use distchat_tests::{Key, Launch, Machine, PATIENCE, binary::workspace, is_room};
+use distchat_tests::{
+    Key, Launch, Machine, PATIENCE,
+    binary::workspace,
+    helpers::screen::{SIZE, sit, wait_room, wait_typed},
+    is_room,
+};
 use serde_json::{Value, json};
-
-use crate::tui::{SIZE, sit, wait_room, wait_typed};
 
 fn fixture(name: &str) -> PathBuf {
     workspace().join("tests/data/release-0.4").join(name)

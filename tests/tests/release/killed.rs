@@ -6,14 +6,11 @@ use distchat_tests::{
     Machine,
     binary::workspace,
     faults::{DiskError, Operations},
+    helpers::release::unpack,
     skip,
 };
 
-use super::{
-    archive::unpack,
-    files::{copy_privately, stable_output},
-    preview,
-};
+use super::files::{copy_privately, stable_output};
 
 /// The other tests check what an undisturbed migration gives.
 fn assert_survives_kills(released: &Path, commands: &[&[&str]]) {
@@ -61,7 +58,7 @@ fn release_0_4() {
 #[ignore = "slow"]
 fn preview() {
     let commands = [HISTORY, &["contacts"], &["history", "p/team"]];
-    let released = preview::profile();
+    let released = super::preview::profile();
     assert_survives_kills(&released.profile_dir(), &commands);
 }
 

@@ -1,15 +1,14 @@
 //! Compatibility with the releases and with other builds.
 
 mod api;
-#[cfg(all(unix, feature = "full"))]
-mod other_build;
-
 #[cfg(unix)]
-pub(crate) mod archive;
+mod archive;
 #[cfg(unix)]
 mod files;
 #[cfg(target_os = "linux")]
 mod killed;
+#[cfg(all(unix, feature = "full"))]
+mod other_build;
 #[cfg(unix)]
 mod preview;
 #[cfg(target_os = "linux")]

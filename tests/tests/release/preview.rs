@@ -3,14 +3,17 @@
 
 use std::{fs, path::PathBuf};
 
-use distchat_tests::{Key, Launch, Machine, binary::workspace};
+use distchat_tests::{
+    Key, Launch, Machine,
+    binary::workspace,
+    helpers::{
+        release::unpack,
+        screen::{SIZE, sit, wait_room, wait_typed},
+    },
+};
 use serde_json::json;
 
-use super::{
-    archive::unpack,
-    files::{assert_covers, assert_replays, output, parse},
-};
-use crate::tui::{SIZE, sit, wait_room, wait_typed};
+use super::files::{assert_covers, assert_replays, output, parse};
 
 fn fixture(name: &str) -> PathBuf {
     workspace().join("tests/data/release-0.5-preview").join(name)
@@ -58,7 +61,7 @@ fn index_loses_what_was_deleted_before_the_upgrade() {
 #[cfg(target_os = "linux")]
 #[test]
 fn guests_and_their_code_stay_with_their_room() {
-    use crate::web::{Server, parts, request};
+    use distchat_tests::helpers::page::{Server, parts, request};
 
     let ann = profile();
     let saved = parse(&fs::read_to_string(ann.profile_dir().join("web.json")).unwrap());
@@ -81,7 +84,7 @@ fn host_knows_the_guests_whom_the_preview_has_admitted() {
     let ann = profile();
     let saved = || parse(&fs::read_to_string(ann.profile_dir().join("web.json")).unwrap())["guests"].clone();
     let before = saved();
-    crate::web::Server::with_guests(ann.clone(), "general").process.stop();
+    distchat_tests::helpers::page::Server::with_guests(ann.clone(), "general").process.stop();
     assert_eq!(saved(), before, "the preview can still read them");
     let roster = fs::read_to_string(ann.profile_dir().join("guests.jsonl")).unwrap();
     assert_eq!(parse(roster.trim())["id"], before[0]["id"]);

@@ -1,16 +1,18 @@
 //! Scripts for release 0.6 that got other results from 0.7. Each returns what it gets, so that `other_build` can also run it
 //! with the released programs.
 
-use distchat_tests::{Launch, Machine, PATIENCE, is};
-use serde_json::{Value, json};
-
-use crate::{
-    cli::daemon::RawSocket,
-    common::{ask_until, run},
-    hooks,
-    private::texts,
-    slips::prompts,
+use distchat_tests::{
+    Launch, Machine, PATIENCE,
+    helpers::{
+        command::{run, texts},
+        shell,
+        socket::RawSocket,
+        wait::ask_until,
+        webhook,
+    },
+    is,
 };
+use serde_json::{Value, json};
 
 pub(super) const ALERT: &str = "[bot] ci: @channel prod is down";
 pub(super) const COMMIT: &str = "[bot] ci: pushed: rename @all to everyone";
@@ -20,9 +22,9 @@ pub(super) fn alerting(ann: Launch) -> Vec<String> {
     const LAST: &str = "[bot] ci: @here the end";
 
     let ann = ann.room("ops").start();
-    let url = hooks::add(ann.launch(), "ops", "ci");
+    let url = webhook::add_hook(ann.launch(), "ops", "ci");
     for text in ["@channel prod is down", "pushed: rename @all to everyone", "<!here> the end"] {
-        hooks::say(&url, text);
+        webhook::post_text(&url, text);
     }
     let texts_in = |inbox: &Value| -> Vec<String> {
         let messages = inbox["messages"].as_array().unwrap();
@@ -86,9 +88,9 @@ pub(super) fn emoji_of(reactions: &[Value]) -> Vec<&str> {
 /// deleted one is empty.
 pub(super) fn revising(ann: Launch, command: &[&str]) -> (i32, Vec<String>) {
     let _daemon = ann.clone().options(["daemon"]).start();
-    let url = hooks::add(&ann, "ops", "ci");
+    let url = webhook::add_hook(&ann, "ops", "ci");
     run(&ann, &["send", "ops", "deploying"]);
-    hooks::say(&url, "green");
+    webhook::post_text(&url, "green");
     let finished = ann.clone().options(command).run(b"");
     (finished.code.unwrap(), texts(&ann, "ops"))
 }
@@ -96,10 +98,10 @@ pub(super) fn revising(ann: Launch, command: &[&str]) -> (i32, Vec<String>) {
 /// Returns those of a webhook's two texts that a search in piped `history` finds.
 pub(super) fn searching_history(ann: Launch) -> Vec<&'static str> {
     let _daemon = ann.clone().options(["daemon"]).start();
-    let url = hooks::add(&ann, "ops", "ci");
+    let url = webhook::add_hook(&ann, "ops", "ci");
     let mut wanted = vec!["disk > 90%", "v1 -> v2"];
     for text in &wanted {
-        hooks::say(&url, text);
+        webhook::post_text(&url, text);
     }
     let printed = ann.plain().options(["history", "ops"]).run(b"").stdout;
     assert_eq!(printed.len(), wanted.len(), "{printed:?}");
@@ -154,8 +156,8 @@ fn typed_delete_skips_no_webhook() {
     let ann = ann();
     let _daemon = ann.clone().options(["daemon"]).start();
     run(&ann, &["send", "ops", "keep this"]);
-    hooks::say(&hooks::add(&ann, "ops", "ci"), "a password");
-    let screen = prompts::start(&ann, r#""$@""#, &["delete", "ops"]).wait_text("code 8");
+    webhook::post_text(&webhook::add_hook(&ann, "ops", "ci"), "a password");
+    let screen = shell::start_as_job(&ann, r#""$@""#, &["delete", "ops"]).wait_text("code 8");
     assert!(screen.contains("--id"), "{screen}");
     assert_eq!(texts(&ann, "ops"), ["keep this", "[bot] ci: a password"]);
 }

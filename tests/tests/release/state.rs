@@ -4,15 +4,17 @@ use std::{fs, thread, time::Duration};
 
 use ciborium::Value;
 use distchat_node::{AuthorId, Key, Node, ProfileState, RoomName};
-use distchat_tests::{Chat, Launch};
+use distchat_tests::{
+    Chat, Launch,
+    helpers::{
+        random::Random,
+        screen::{SIZE, enter, sit, stop, wait_gone, wait_typed},
+    },
+};
 
 use super::{
     files::{self, output},
     preview,
-};
-use crate::{
-    random::Random,
-    tui::{SIZE, enter, sit, stop, wait_gone, wait_typed},
 };
 
 fn field<'a>(value: &'a mut Value, name: &str) -> &'a mut Value {
@@ -56,7 +58,7 @@ fn state(launch: &Launch) -> ProfileState {
 
 #[test]
 fn takeover_keeps_everything_whenever_it_is_killed() {
-    let mut random = Random::new();
+    let mut random = Random::seeded();
     let general = "general".parse().unwrap();
     for (release, fresh_copy, nick, rooms) in [
         ("release-0.4", files::profile as fn() -> Launch, Some("änn"), &["general"][..]),

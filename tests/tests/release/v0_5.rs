@@ -2,16 +2,18 @@
 
 use std::{fs, path::PathBuf};
 
-use distchat_tests::{Chat, Lan, Launch, binary::workspace, skip};
+use distchat_tests::{
+    Chat, Lan, Launch,
+    binary::workspace,
+    helpers::{
+        command::texts,
+        release::{later, unpack},
+        wait::{ask_until, room_of, wait_event},
+    },
+    skip,
+};
 
-use super::{
-    archive::{later, unpack},
-    files::{assert_replays, output},
-};
-use crate::{
-    common::ask_until,
-    private::{room_of, texts, wait_event},
-};
+use super::files::{assert_replays, output};
 
 fn fixture(name: &str) -> PathBuf {
     workspace().join("tests/data/release-0.5").join(name)

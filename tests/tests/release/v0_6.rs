@@ -6,20 +6,22 @@ use std::{
     net::TcpStream,
 };
 
-use distchat_tests::{Chat, Lan, Launch, PATIENCE, binary::workspace, skip};
+use distchat_tests::{
+    Chat, Lan, Launch, PATIENCE,
+    binary::workspace,
+    helpers::{
+        command::texts,
+        devices::wait_standing,
+        release::{later, unpack},
+        socket::RawSocket,
+        team::GENERAL,
+        wait::{eventually, room_of, wait_open},
+    },
+    skip,
+};
 use serde_json::json;
 
-use super::{
-    archive::{later, unpack},
-    files::{assert_covers, assert_replays, output, parse},
-};
-use crate::{
-    cli::daemon::RawSocket,
-    devices::{wait_open, wait_standing},
-    files::eventually,
-    private::{room_of, texts},
-    team::GENERAL,
-};
+use super::files::{assert_covers, assert_replays, output, parse};
 
 /// Returns a host with the released files. It has the ports of their webhook and their page to itself.
 fn host() -> Option<Lan> {

@@ -2,21 +2,23 @@
 
 use std::fs;
 
-use distchat_tests::{Browser, Chat, Lan, Launch, binary::workspace, skip};
+use distchat_tests::{
+    Browser, Chat, Lan, Launch,
+    binary::workspace,
+    helpers::{
+        command::{assert_has, author, first_of_kind, run_plain, texts},
+        desktop::install_late_desktop,
+        page::Server,
+        release::{later, unpack},
+        socket::ask_socket,
+        team::GENERAL,
+        wait::{eventually, room_of, wait_event, wait_lines},
+    },
+    skip,
+};
 use serde_json::{Value, json};
 
-use super::{
-    archive::{later, unpack},
-    files::{assert_covers, assert_replays, output, stable_output},
-};
-use crate::{
-    common::eventually,
-    inbox::{ask, desktop::install_late_desktop, wait_lines},
-    private::{author, room_of, texts, wait_event},
-    team::GENERAL,
-    via::{assert_has, first_of_kind, run_plain},
-    web::Server,
-};
+use super::files::{assert_covers, assert_replays, output, stable_output};
 
 /// The local name of Ann's and Bob's private room.
 const DEAL: &str = "acme/deal-52e53c";
@@ -49,7 +51,7 @@ fn start_relay(lan: &Lan) -> Chat {
 /// Starts a daemon, and opens a room for requests on its socket.
 fn start_daemon(launch: &Launch, room: &str) -> Chat {
     let daemon = launch.clone().options(["daemon", "--notify", "off"]).start();
-    ask(launch, "open", json!({"room": room}));
+    ask_socket(launch, "open", json!({"room": room}));
     daemon
 }
 
@@ -80,7 +82,7 @@ fn has_closed_lunch(launch: &Launch) -> bool {
 }
 
 fn newest_line(launch: &Launch, room: &str) -> Value {
-    let answer = ask(launch, "lines", json!({"room": room, "page": {"newest": 1}}));
+    let answer = ask_socket(launch, "lines", json!({"room": room, "page": {"newest": 1}}));
     answer["lines"][0].clone()
 }
 
@@ -97,7 +99,7 @@ fn thread_root(launch: &Launch, name: &str) -> Value {
 #[track_caller]
 fn thread_status(launch: &Launch, name: &str) -> Value {
     let root = thread_root(launch, name);
-    let answer = ask(launch, "thread-status", json!({"room": THREADS, "key": root}));
+    let answer = ask_socket(launch, "thread-status", json!({"room": THREADS, "key": root}));
     answer["status"].clone()
 }
 
@@ -170,7 +172,7 @@ fn one_emoji_of_a_reaction_is_taken_back() {
     assert_eq!(before["reactions"][0]["emoji"], "🎉 👍 🚀");
 
     let take_back = json!({"do": "set-emoji", "to": before["key"], "emoji": "👍", "given": false});
-    ask(&ann, "post", json!({"room": DEV, "post": take_back}));
+    ask_socket(&ann, "post", json!({"room": DEV, "post": take_back}));
     let after = newest_line(&ann, DEV);
     assert_eq!(after["reactions"][0]["emoji"], "🎉 🚀");
 }
@@ -197,7 +199,7 @@ fn threads_stay_muted_and_followed() {
     // reply would concern her.
     for name in ["muted", "followed"] {
         let root = thread_root(&bob, name);
-        ask(&bob, "reply", json!({"room": THREADS, "to": root, "text": "after the upgrade"}));
+        ask_socket(&bob, "reply", json!({"room": THREADS, "to": root, "text": "after the upgrade"}));
     }
     eventually("the followed thread has a third unread reply", || unread_replies(&ann, "followed") == 3);
     let muted = thread_status(&ann, "muted");

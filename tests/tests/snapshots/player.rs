@@ -2,14 +2,16 @@
 
 use std::{fs, os::unix::fs::symlink};
 
-use distchat_tests::{Chat, Launch, Machine, PATIENCE, Signal, Terminal, binary};
+use distchat_tests::{
+    Chat, Launch, Machine, PATIENCE, Signal, Terminal, binary,
+    helpers::{
+        release::{clock_after, later, unpack},
+        screen::enter,
+        wait::eventually,
+    },
+};
 
 use super::{masks::Masks, scene::Step};
-use crate::{
-    files::eventually,
-    release::archive::{clock_after, later, unpack},
-    tui::enter,
-};
 
 /// So large that no line is wrapped, and none scrolls away.
 const SCREEN: (u16, u16) = (700, 120);

@@ -1,9 +1,18 @@
 //! What the routes give to whom.
 
-use distchat_tests::Machine;
+use std::fs;
 
-use super::*;
-use crate::private::run;
+use distchat_tests::{
+    Chat, Launch, Machine, PATIENCE,
+    helpers::{
+        command::run,
+        page::{Server, parts, request},
+        wait::eventually,
+    },
+    is,
+};
+
+use super::{cookie, file, newest_file_path, response_to, script, secret_of, status_of};
 
 /// Shares a file, and returns the request for it.
 fn share(launch: &Launch, room: &str) -> String {
@@ -104,7 +113,7 @@ fn opened_browser_gets_a_token_that_works_once() {
     let folder = opener.parent().unwrap();
     let server = Chat::start(launch.env("PATH", folder.to_str().unwrap()).options(["web", "--port", "0"]));
     let printed = server.wait_for("its URL", PATIENCE, |event| is(event, "web"));
-    crate::files::eventually("the browser is opened", || opener.with_extension("url").exists());
+    eventually("the browser is opened", || opener.with_extension("url").exists());
     let url = fs::read_to_string(opener.with_extension("url")).unwrap();
     let (address, ticket) = parts(&url);
     assert_ne!(printed["url"], url);

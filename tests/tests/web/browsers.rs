@@ -1,9 +1,13 @@
 //! Other browsers than today's Chromium, and how all of them get the page's files.
 
-use distchat_tests::{Machine, skip};
+use distchat_tests::{
+    Browser, Machine,
+    helpers::page::{DESKTOP, Server, request},
+    skip,
+};
 use serde_json::json;
 
-use super::*;
+use super::{GIF, address_of, file, response_to, status_of};
 
 /// A guest joins, reads, writes, reacts, sees an image, and goes on after the host's restart.
 fn short_round(engine: &str) {

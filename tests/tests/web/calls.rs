@@ -1,10 +1,19 @@
 //! Calls on the WebSocket, made by hand.
 
-use distchat_tests::{Machine, binary::workspace, skip};
-use serde_json::json;
+use std::{fs, io::Read};
 
-use super::*;
-use crate::private::run;
+use distchat_tests::{
+    Browser, Machine,
+    binary::workspace,
+    helpers::{
+        command::run,
+        page::{DESKTOP, PHONE, Server},
+    },
+    skip,
+};
+use serde_json::{Value, json};
+
+use super::{join, secret_of};
 
 /// Opens a second WebSocket of the page. The step `calls.heard` returns all that has arrived on it.
 pub(super) fn connect(browser: &mut Browser) {

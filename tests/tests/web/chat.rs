@@ -1,10 +1,16 @@
 //! The owner's page.
 
-use distchat_tests::{Machine, is_message, skip};
+use distchat_tests::{
+    Browser, Chat, Machine,
+    helpers::{
+        page::{DESKTOP, Server, assert_accessible},
+        wait::{ask_until, wait_event},
+    },
+    is_message, skip,
+};
 use serde_json::json;
 
-use super::*;
-use crate::{common::ask_until, private::wait_event};
+use super::file;
 
 fn scene(machine: &Machine) -> (Server, Chat, Browser) {
     let server = Server::on_loopback(machine.chat("ann"));

@@ -1,9 +1,16 @@
 //! What is half typed, when the user does something else in between.
 
-use distchat_tests::{Machine, skip};
-use serde_json::json;
+use distchat_tests::{
+    Browser, Machine,
+    helpers::{
+        page::{DESKTOP, Server},
+        wait::ask_until,
+    },
+    skip,
+};
+use serde_json::{Value, json};
 
-use super::*;
+use super::join;
 
 /// Only in a direct conversation is a reply written in the room's own input.
 const NOTES: &str = "#rooms [data-id='dm/me']";
@@ -84,7 +91,7 @@ fn search_finds_names_with_spaces_and_guests() {
     let terminal = machine.chat("ann").room("general").start();
     for who in ["\"ana maria\"", "“Ana Maria (guest)”"] {
         let is_found = |found: &Value| found.to_string().contains("\"hello\"");
-        crate::common::ask_until(&terminal, &format!("/search from:{who}"), "found", is_found);
+        ask_until(&terminal, &format!("/search from:{who}"), "found", is_found);
         guest.fill("#words", &format!("from:{who}"));
         guest.press_in("#words", "Enter");
         guest.click_on(".hit");

@@ -1,14 +1,20 @@
 //! Guests, from the QR code to their removal.
 
-use distchat_tests::{Machine, skip};
-use serde_json::json;
+use std::{fs, io::Read};
 
-use super::*;
-use crate::{
-    common::ask_until,
-    private::run,
-    tui::{SIZE, enter, sit},
+use distchat_tests::{
+    Browser, Machine, PATIENCE,
+    helpers::{
+        command::run,
+        page::{DESKTOP, PHONE, Server, assert_accessible, parts, request},
+        screen::{SIZE, enter, sit},
+        wait::ask_until,
+    },
+    is, skip,
 };
+use serde_json::{Value, json};
+
+use super::{GIF, calls, cookie, file, join, status_of};
 
 /// Sends a text with the button, as one does on a phone.
 #[track_caller]

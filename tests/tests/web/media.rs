@@ -1,10 +1,17 @@
 //! Files on the page: pasting, the preview, pictures, players and voice notes.
 
-use distchat_tests::{Machine, skip};
+use distchat_tests::{
+    Browser, Chat, Launch, Machine, PATIENCE,
+    helpers::{
+        chats::pair,
+        command::run,
+        page::{DESKTOP, Server, assert_accessible, parts, request},
+    },
+    is, skip,
+};
 use serde_json::json;
 
-use super::*;
-use crate::{common::pair, private::run};
+use super::{GIF, file, newest_file_path, status_of};
 
 fn share(launch: &Launch, name: &str, content: &[u8]) {
     run(launch, &["share", "general", file(launch, name, content).to_str().unwrap()]);

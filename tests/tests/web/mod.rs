@@ -11,8 +11,8 @@ mod chat;
 mod desktop;
 mod drafts;
 mod guests;
-mod lab;
 mod media;
+mod mistakes;
 mod moderation;
 mod photos;
 mod presence;
@@ -20,60 +20,20 @@ mod proxy;
 mod reading;
 mod serving;
 mod state;
-mod teams;
 mod text;
 mod touch;
 mod welcome;
 
-use std::{
-    fs,
-    io::{Read, Write},
-    net::TcpStream,
-    os::unix::net::UnixStream,
-    path::PathBuf,
-    process::Command,
+use std::{fs, io::Write, os::unix::net::UnixStream, path::PathBuf, process::Command};
+
+use distchat_tests::{
+    Browser, Launch,
+    helpers::page::{parts, request},
 };
-
-use distchat_tests::{Browser, Chat, Launch, PATIENCE, is};
 use serde_json::Value;
-
-const DESKTOP: (u32, u32) = (1280, 800);
-const PHONE: (u32, u32) = (360, 700);
 
 /// An image of one pixel.
 const GIF: &[u8] = b"GIF89a\x01\0\x01\0\x80\0\0\xff\0\0\0\0\0,\0\0\0\0\x01\0\x01\0\0\x02\x02D\x01\0;";
-
-/// A running `distchat web` in the room `general`.
-pub(crate) struct Server {
-    pub(crate) process: Chat,
-    pub(crate) url: String,
-    pub(crate) guest_url: String,
-}
-
-impl Server {
-    pub(crate) fn start(launch: Launch, options: &[&str]) -> Self {
-        let process = Chat::start(launch.room("general").options(["web", "--no-open"]).options(options));
-        let event = process.wait_for("its URL", PATIENCE, |event| is(event, "web"));
-        let [url, guest_url] = ["url", "guest_url"].map(|field| event[field].as_str().unwrap_or_default().to_owned());
-        Self { process, url, guest_url }
-    }
-
-    fn on_loopback(launch: Launch) -> Self {
-        Self::with_guests(launch, "general")
-    }
-
-    /// On loopback, with ports that no other test uses meanwhile.
-    pub(crate) fn with_guests(launch: Launch, room: &str) -> Self {
-        Self::start(launch, &["--port", "0", "--guests", room, "--guest-listen", "127.0.0.1:0"])
-    }
-}
-
-/// Returns the address and the secret in a URL.
-pub(crate) fn parts(url: &str) -> (&str, &str) {
-    let address = url.split('/').nth(2).unwrap();
-    let (_, secret) = url.split_once('=').unwrap();
-    (address, secret)
-}
 
 fn address_of(url: &str) -> &str {
     let (address, _) = parts(url);
@@ -83,29 +43,6 @@ fn address_of(url: &str) -> &str {
 fn secret_of(url: &str) -> &str {
     let (_, secret) = parts(url);
     secret
-}
-
-/// Returns the status and the whole response. A `Host` among the headers replaces the right one.
-pub(crate) fn request(address: &str, target: &str, headers: &[&str]) -> (u16, String) {
-    request_with(address, target, headers, b"")
-}
-
-fn request_with(address: &str, target: &str, headers: &[&str], body: &[u8]) -> (u16, String) {
-    let host = format!("Host: {address}");
-    let mut headers = headers.to_vec();
-    let has_host = headers.iter().any(|header| header.starts_with("Host"));
-    if !has_host {
-        headers.push(&host);
-    }
-
-    let mut stream = TcpStream::connect(address).unwrap();
-    write!(stream, "{target} HTTP/1.0\r\n{}\r\n\r\n", headers.join("\r\n")).unwrap();
-    stream.write_all(body).unwrap();
-    let mut response = Vec::new();
-    stream.read_to_end(&mut response).unwrap();
-    let response = String::from_utf8_lossy(&response).into_owned();
-    let status = response.split(' ').nth(1).unwrap().parse().unwrap();
-    (status, response)
 }
 
 fn status_of(address: &str, target: &str, headers: &[&str]) -> u16 {
@@ -160,9 +97,4 @@ fn join(guest: &mut Browser, name: &str) {
     guest.fill("#name", name);
     guest.click("Join");
     guest.wait_any("#text");
-}
-
-#[track_caller]
-fn assert_accessible(browser: &mut Browser) {
-    assert_eq!(browser.violations(), Value::Array(Vec::new()));
 }

@@ -1,11 +1,22 @@
 //! The host deletes what guests have written.
 
-use distchat_tests::{Machine, skip};
-use serde_json::json;
+use std::{fs, io::Read};
 
-use super::calls::{call, connect};
-use super::*;
-use crate::tui::{SIZE, sit};
+use distchat_tests::{
+    Browser, Machine,
+    helpers::{
+        page::{DESKTOP, Server, assert_accessible, parts, request},
+        screen::{SIZE, sit},
+    },
+    skip,
+};
+use serde_json::{Value, json};
+
+use super::{
+    GIF,
+    calls::{call, connect},
+    file, join,
+};
 
 #[test]
 #[ignore = "slow"]

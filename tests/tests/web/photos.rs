@@ -1,10 +1,17 @@
 //! Uploads that tell too much: photos with a GPS position, and backups.
 
-use distchat_tests::{Machine, skip};
+use distchat_tests::{
+    Browser, Machine,
+    helpers::{
+        command::run,
+        files::{AVI, fetched, photo},
+        page::{DESKTOP, Server, assert_accessible, parts, request, request_with},
+    },
+    skip,
+};
 use serde_json::json;
 
-use super::*;
-use crate::files::photos::{AVI, fetched, photo};
+use super::{cookie, file};
 
 #[test]
 fn page_removes_a_position_unless_its_owner_keeps_it() {
@@ -43,7 +50,7 @@ fn page_removes_a_position_unless_its_owner_keeps_it() {
 
     ann.click("Share anyway");
     ann.wait_line("two.avi");
-    assert!(!crate::private::run(&launch, &["files", "general"])[0].to_string().contains("one.avi"));
+    assert!(!run(&launch, &["files", "general"])[0].to_string().contains("one.avi"));
 }
 
 #[test]

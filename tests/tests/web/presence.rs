@@ -2,14 +2,19 @@
 
 use std::time::{Duration, Instant};
 
-use distchat_tests::{Key, Machine, skip};
-use serde_json::json;
-
-use super::*;
-use crate::{
-    common::ask_until,
-    tui::{bar, enter, sit, stop, wait_company, wait_gone, wait_room, wait_typed},
+use distchat_tests::{
+    Browser, Key, Machine,
+    helpers::{
+        budget::time,
+        page::{DESKTOP, Server, assert_accessible},
+        screen::{bar, enter, sit, stop, wait_company, wait_gone, wait_room, wait_typed},
+        wait::ask_until,
+    },
+    skip,
 };
+use serde_json::{Value, json};
+
+use super::join;
 
 /// Wide enough for the list of members.
 const WIDE: (u16, u16) = (120, 24);
@@ -159,7 +164,7 @@ fn guest_who_leaves_the_network_is_away_within_a_minute_and_a_frozen_tab_is_not(
         assert!(online(members).contains(&"Dee".to_owned()), "{members}");
         online(members).len() == 1
     });
-    assert!(cut.elapsed() < crate::budget::time(Duration::from_secs(60)));
+    assert!(cut.elapsed() < time(Duration::from_secs(60)));
     lan.join(2);
     ask_until(&bob, "/who", "members", |members| online(members).len() == 2);
 }

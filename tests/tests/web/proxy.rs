@@ -1,12 +1,25 @@
 //! The page behind a TLS proxy: the owner's phone, and guests.
 
-use std::process::{Child, Command};
+use std::{
+    fs,
+    net::TcpStream,
+    process::{Child, Command},
+};
 
-use distchat_tests::{Lan, Machine, Terminal, binary::workspace, clock::Clock, skip};
-use serde_json::json;
+use distchat_tests::{
+    Browser, Lan, Machine, PATIENCE, Terminal,
+    binary::workspace,
+    clock::Clock,
+    helpers::{
+        command::run,
+        page::{DESKTOP, PHONE, Server, assert_accessible, parts, request},
+        wait::eventually,
+    },
+    is, skip,
+};
+use serde_json::{Value, json};
 
-use super::*;
-use crate::files::eventually;
+use super::{address_of, calls, cookie, file, response_to, secret_of, status_of};
 
 const OWN: [&str; 2] = ["--public-url", "https://chat.example.org"];
 const GUESTS: [&str; 2] = ["--guest-public-url", "https://guests.example.org"];
@@ -135,7 +148,7 @@ fn nginx_of_the_guide_serves_the_owners_phone_and_guests() {
         assert_eq!(calls::call(&mut phone, request)["problem"]["code"], "forbidden");
     }
     // So a phone is not reminded of a backup.
-    crate::private::run(&launch, &["team", "create", "acme"]);
+    run(&launch, &["team", "create", "acme"]);
     let teams = calls::call(&mut phone, json!({"do": "team-list"}));
     assert!(teams.to_string().contains(r#""needs_backup":false"#), "{teams}");
 

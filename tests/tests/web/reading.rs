@@ -1,10 +1,16 @@
 //! What counts as read, and how the page tells of the rest.
 
-use distchat_tests::{Machine, skip};
+use distchat_tests::{
+    Browser, Machine,
+    helpers::{
+        page::{DESKTOP, Server, assert_accessible},
+        wait::ask_until,
+    },
+    skip,
+};
 use serde_json::json;
 
-use super::*;
-use crate::common::ask_until;
+use super::join;
 
 /// Puts the tab into the background, or brings it back. A headless browser has no such thing by itself.
 fn set_hidden(browser: &mut Browser, is_hidden: bool) {

@@ -1,17 +1,26 @@
 //! The listeners: their ports and connections, letting guests in, and the opener.
 
 use std::{
-    net::TcpListener,
+    fs,
+    io::{Read, Write},
+    net::{TcpListener, TcpStream},
     sync::atomic::{AtomicUsize, Ordering},
     thread,
 };
 
-use distchat_tests::{Key, Machine, Terminal, binary, skip};
+use distchat_tests::{
+    Browser, Key, Machine, PATIENCE, Terminal, binary,
+    helpers::{
+        command::run,
+        page::{DESKTOP, Server, assert_accessible, parts},
+        wait::eventually,
+    },
+    skip,
+};
 use rustix::process::{Pid, Resource, Rlimit, Signal, getrlimit, kill_process, setrlimit};
 use serde_json::json;
 
-use super::*;
-use crate::files::eventually;
+use super::{address_of, cookie, join, script};
 
 /// An empty, masked frame.
 const PONG: [u8; 6] = [0x8a, 0x80, 0, 0, 0, 0];
@@ -80,7 +89,7 @@ fn all_guests_get_in_together_with_few_file_descriptors() {
         let arriving: Vec<_> = (0..200).map(|number| scope.spawn(move || attend(number))).collect();
         arriving.into_iter().map(|guest| guest.join().unwrap()).collect()
     });
-    crate::private::run(&launch, &["send", "general", "welcome, all"]);
+    run(&launch, &["send", "general", "welcome, all"]);
     for socket in guests.iter_mut().filter_map(|streams| streams.last_mut()) {
         let mut received = String::new();
         let mut part = [0; 1 << 16];

@@ -1,11 +1,19 @@
 //! The page shares the profile's state with other pages and with the terminal.
 
-use distchat_tests::{Machine, skip};
+use std::io::Read;
+
+use distchat_tests::{
+    Browser, Chat, Machine, PATIENCE,
+    helpers::{
+        command::run,
+        page::{DESKTOP, Server, assert_accessible},
+        screen::{SIZE, enter, sit},
+    },
+    is, skip,
+};
 use serde_json::json;
 
-use super::*;
-use crate::private::run;
-use crate::tui::{SIZE, enter, sit};
+use super::address_of;
 
 /// Ann's page is in `general`, and has joined `kitchen`, where Bob is.
 fn scene(machine: &Machine) -> (Server, Chat, Browser) {

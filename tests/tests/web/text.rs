@@ -1,9 +1,13 @@
 //! Writing and reading text on the page: markup, links, completion, emoji and the Enter key.
 
-use distchat_tests::{Machine, skip};
-use serde_json::json;
+use distchat_tests::{
+    Browser, Machine,
+    helpers::page::{DESKTOP, Server, assert_accessible},
+    skip,
+};
+use serde_json::{Value, json};
 
-use super::*;
+use super::join;
 
 /// Types into the empty input, and waits for an option.
 #[track_caller]

@@ -1,9 +1,11 @@
 //! The page on a phone.
 
-use distchat_tests::{Machine, skip};
+use distchat_tests::{
+    Browser, Machine,
+    helpers::page::{Server, assert_accessible},
+    skip,
+};
 use serde_json::json;
-
-use super::*;
 
 #[test]
 #[ignore = "slow"]

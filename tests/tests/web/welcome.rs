@@ -1,9 +1,11 @@
 //! A new user's first minutes on the page.
 
-use distchat_tests::{Machine, skip};
+use distchat_tests::{
+    Browser, Machine,
+    helpers::page::{DESKTOP, PHONE, Server, assert_accessible},
+    skip,
+};
 use serde_json::json;
-
-use super::*;
 
 #[test]
 #[ignore = "slow"]

@@ -1,4 +1,4 @@
-// Steps of `tests/tests/hooks/mod.rs`.
+// Steps of `tests/tests/bots/webhooks/mod.rs`.
 
 import { page } from "../chromium.js";
 

@@ -1,4 +1,4 @@
-// The steps of `tests/tests/web/lab.rs`.
+// The steps of `tests/tests/lab.rs`.
 
 import { click, page } from "../chromium.js";
 

@@ -1,4 +1,4 @@
-// Steps of `tests/tests/pins.rs`.
+// Steps of `tests/tests/messages/pins.rs`.
 
 import { line, page } from "../chromium.js";
 

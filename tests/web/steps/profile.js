@@ -1,4 +1,4 @@
-// Steps of `tests/tests/state/mod.rs`.
+// Steps of `tests/tests/profile/state.rs`.
 
 import { page } from "../chromium.js";
 

@@ -1,4 +1,4 @@
-// Steps of `tests/tests/private/reinstall.rs`.
+// Steps of `tests/tests/private/direct/reinstall.rs`.
 
 import { page } from "../chromium.js";
 import { waitEntered } from "./common.js";

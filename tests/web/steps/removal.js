@@ -1,4 +1,4 @@
-// Steps of `tests/tests/private/removal.rs`.
+// Steps of `tests/tests/private/removal/following.rs`.
 
 import { page } from "../chromium.js";
 

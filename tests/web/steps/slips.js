@@ -1,4 +1,4 @@
-// Steps of `tests/tests/slips/page.rs`.
+// Steps of `tests/tests/web/mistakes.rs`.
 
 import { page } from "../chromium.js";
 

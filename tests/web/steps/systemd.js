@@ -1,4 +1,4 @@
-// Steps of `tests/tests/service/systemd.rs`.
+// Steps of `tests/tests/install/systemd.rs`.
 
 import { page } from "../chromium.js";
 

@@ -1,4 +1,4 @@
-// Steps of `tests/tests/web/teams.rs`.
+// Steps of `tests/tests/teams/page/mod.rs`.
 
 import { click, page } from "../chromium.js";
 

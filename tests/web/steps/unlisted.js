@@ -1,4 +1,4 @@
-// Steps of `tests/tests/unlisted/page.rs`.
+// Steps of `tests/tests/teams/private_rooms/page.rs`.
 
 import { page } from "../chromium.js";
 

@@ -1,4 +1,4 @@
-// Steps of `tests/tests/via/chats.rs`.
+// Steps of `tests/tests/relay/chats.rs`.
 
 import { page } from "../chromium.js";
 

@@ -1,4 +1,4 @@
-// Steps of `tests/tests/years/front_ends.rs`.
+// Steps of `tests/tests/private/disappearing/front_ends.rs`.
 
 import { context, line, page } from "../chromium.js";
 

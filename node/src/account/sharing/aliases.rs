@@ -6,8 +6,6 @@
 //! Beside its alias, a conversation may have a second one, `called`: the nick by which the user has first addressed the
 //! person. `wanted` always lists the fields that are to take the ledger's value.
 
-use std::collections::BTreeMap;
-
 use distchat_crdt::{AuthorId, Topic};
 
 use super::ACCEPTED;
@@ -24,6 +22,7 @@ use crate::{
         },
         private::Standing,
     },
+    util::sorted_map::SortedMap,
 };
 
 /// Whether the node has chosen a conversation's alias, and the user has not used it.
@@ -71,7 +70,7 @@ pub(super) fn follow(step: &mut Step<'_>, wanted: &FieldChanges<'_>, ledger: &Le
         }
     }
 
-    let mut targets = BTreeMap::new();
+    let mut targets = SortedMap::new();
     for entry in rooms.iter() {
         if let Some(alias) = new_alias(entry, wanted, ledger) {
             targets.insert(entry.topic(), alias);
@@ -127,7 +126,7 @@ fn meant_by<'a>(rooms: &'a Rooms, alias: &Alias, ledger: &Ledger) -> Option<&'a 
 }
 
 /// Renames conversations together, since a rebind exchanges their aliases.
-fn rename(rooms: &mut Rooms, mut targets: BTreeMap<Topic, Alias>, ledger: &Ledger) {
+fn rename(rooms: &mut Rooms, mut targets: SortedMap<Topic, Alias>, ledger: &Ledger) {
     // A room that cannot be renamed keeps its alias, which may block another. So this repeats until none is blocked.
     while let Some((&room, _)) =
         targets.iter().find(|(room, alias)| is_alias_unavailable(rooms, **room, alias, &targets, ledger))
@@ -151,7 +150,7 @@ fn is_alias_unavailable(
     rooms: &Rooms,
     room: Topic,
     alias: &Alias,
-    targets: &BTreeMap<Topic, Alias>,
+    targets: &SortedMap<Topic, Alias>,
     ledger: &Ledger,
 ) -> bool {
     // One request does not displace another.
@@ -164,5 +163,5 @@ fn is_alias_unavailable(
         }
     }
     // Of several rooms that want one alias, the one with the least topic gets it.
-    targets.range(..room).any(|(_, other)| other == alias)
+    targets.iter().any(|(topic, other)| *topic < room && other == alias)
 }

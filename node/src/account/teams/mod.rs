@@ -19,7 +19,7 @@ pub(crate) mod retiring;
 pub(crate) mod rooms;
 pub(crate) mod unlisted;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use distchat_crdt::{
     AuthorId, Message, RoomName, Topic,
@@ -38,6 +38,7 @@ use crate::model::{
         greeting::{AdmissionPolicy, Greeting, Unaware},
     },
 };
+use crate::util::sorted_map::SortedMap;
 
 /// The highest number that tells apart teams with the same label, as in `acme-2`.
 const MAX_ALIAS_NUMBER: u32 = 999;
@@ -63,7 +64,7 @@ pub(crate) struct TeamRecord {
     pub(crate) unaware: BTreeSet<AuthorId>,
     /// By room: the revocations that imported messages were written after. The team stays offline until its roster has
     /// them.
-    awaited: BTreeMap<Topic, BTreeSet<EntryId>>,
+    awaited: SortedMap<Topic, BTreeSet<EntryId>>,
     /// The rooms whose history the user has deleted.
     forgotten: BTreeSet<Topic>,
     pub(crate) mail: Mail,
@@ -116,7 +117,7 @@ impl TeamRecord {
             refusal: None,
             notice: None,
             unaware: BTreeSet::new(),
-            awaited: BTreeMap::new(),
+            awaited: SortedMap::new(),
             forgotten: BTreeSet::new(),
             mail: Mail::default(),
             claims: Claims::default(),
@@ -265,7 +266,7 @@ impl TeamRecord {
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Teams(BTreeMap<TeamId, TeamRecord>);
+pub(crate) struct Teams(SortedMap<TeamId, TeamRecord>);
 
 impl Teams {
     pub(crate) fn iter(&self) -> impl Iterator<Item = &TeamRecord> {
@@ -299,7 +300,7 @@ impl Teams {
         self.get(id?).filter(|record| record.has_roster()).map(TeamRecord::team)
     }
 
-    pub(crate) fn policies(&self, me: AuthorId) -> BTreeMap<TeamId, AdmissionPolicy> {
+    pub(crate) fn policies(&self, me: AuthorId) -> SortedMap<TeamId, AdmissionPolicy> {
         self.iter().map(|team| (team.id(), team.policy(me))).collect()
     }
 

@@ -1,7 +1,7 @@
 //! The task that deposits the user's files, and what the rest of the node tells it and asks it.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeSet,
     sync::{Arc, Mutex},
     time::Duration,
 };
@@ -32,27 +32,27 @@ use crate::{
     net::relay::wire::Refusal,
     room::{FileChange, HiddenLines, Slot},
     store::Selection,
-    util::time::now_ms,
+    util::{sorted_map::SortedMap, time::now_ms},
 };
 
 /// How long a confirmation waits for the relay.
 const CONFIRM_WAIT: Duration = Duration::from_secs(2);
 
 /// For each team whose roster is fetched to the end: the id of the mailbox, and the version of the team's tag at that time.
-pub(crate) type FetchedRosters = BTreeMap<TeamId, (u64, Option<u64>)>;
+pub(crate) type FetchedRosters = SortedMap<TeamId, (u64, Option<u64>)>;
 
 /// What a round of mail came to.
 #[derive(Default)]
 pub(crate) struct MailRound {
     pub(crate) rosters: FetchedRosters,
     /// The rooms and teams whose mail the relay refuses.
-    pub(crate) refusals: BTreeMap<Tag, Refusal>,
+    pub(crate) refusals: SortedMap<Tag, Refusal>,
 }
 
 #[derive(Default)]
 pub(in crate::files) struct Deposits {
     /// The open rooms that have a relay, and files for it.
-    rooms: Mutex<BTreeMap<Topic, RoomDeposits>>,
+    rooms: Mutex<SortedMap<Topic, RoomDeposits>>,
     /// Wakes the task.
     due: Notify,
     /// Changes after each round of mail.
@@ -107,7 +107,7 @@ pub(in crate::files) async fn run(service: Arc<FileService>) {
     let mut plan_changes = service.shared.plan.subscribe();
     service.deposits.reset();
     let mut relayed = BTreeSet::new();
-    let mut lanes_by_relay: BTreeMap<PeerId, Arc<Lanes>> = BTreeMap::new();
+    let mut lanes_by_relay: SortedMap<PeerId, Arc<Lanes>> = SortedMap::new();
     let mut running = FuturesUnordered::new();
     loop {
         let before = std::mem::replace(&mut relayed, relayed_rooms(&service.shared.account()));

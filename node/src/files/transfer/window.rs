@@ -5,7 +5,6 @@
 //! against the fastest part.
 
 use std::{
-    collections::BTreeMap,
     sync::{Arc, Mutex, Weak},
     time::Duration,
 };
@@ -16,6 +15,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use crate::{
     files::lock,
     net::relay::{MAX_FILE_REQUESTS, wire::PART_LEN},
+    util::sorted_map::SortedMap,
 };
 
 /// A part may wait in queues and for the relay's disk for this long, plus a round trip. While TCP's own window grows, a part often
@@ -32,7 +32,7 @@ pub(super) enum Direction {
 
 /// A node's windows. Each lasts while a transfer uses it.
 #[derive(Debug, Default)]
-pub(in crate::files) struct RelayWindows(Mutex<BTreeMap<(PeerId, Direction), Weak<SharedWindow>>>);
+pub(in crate::files) struct RelayWindows(Mutex<SortedMap<(PeerId, Direction), Weak<SharedWindow>>>);
 
 impl RelayWindows {
     pub(super) fn get(&self, relay: PeerId, direction: Direction, round_trip: Duration) -> Arc<SharedWindow> {

@@ -1,14 +1,11 @@
 //! The address book: the node's own port and the addresses that have worked, kept in the profile from one run to the next.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    path::Path,
-    time::Duration,
-};
+use std::{collections::BTreeSet, path::Path, time::Duration};
 
 use libp2p::Multiaddr;
 use serde::{Deserialize, Serialize};
 
+use crate::util::sorted_map::SortedMap;
 use crate::util::{saved::Saved, time::now_ms};
 
 const FILE: &str = "addresses.cbor";
@@ -38,7 +35,7 @@ pub struct Remembered {
 pub(crate) struct SavedAddresses {
     port: Option<u16>,
     /// When each address last worked, in milliseconds since 1970.
-    addresses: BTreeMap<Multiaddr, u64>,
+    addresses: SortedMap<Multiaddr, u64>,
     /// The addresses that members have in a VPN. They count as working while the member is connected in any way.
     vpn: BTreeSet<Multiaddr>,
 }
@@ -133,7 +130,7 @@ impl AddressBook {
     pub(crate) fn expire(&self, now_ms: u64) -> Vec<Multiaddr> {
         let mut expired = Vec::new();
         self.saved.edit(|content| {
-            expired.extend(content.addresses.extract_if(.., |_, at| expiry(*at) <= now_ms).map(|(address, _)| address));
+            expired.extend(content.addresses.extract_if(|_, at| expiry(*at) <= now_ms).map(|(address, _)| address));
             !expired.is_empty()
         });
         expired

@@ -5,7 +5,6 @@
 //! and whoever gets the lock removes both files. Only `.addr` files are ever rewritten, always by renaming a complete file.
 
 use std::{
-    collections::BTreeMap,
     fs::{self, File, OpenOptions},
     io::{self, Read, Write},
     path::{Path, PathBuf},
@@ -21,6 +20,7 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, warn};
 
+use crate::util::sorted_map::SortedMap;
 use crate::util::{poller::Poller, private};
 
 /// How long to wait after the directory was unusable. Somebody may repair it, or its disk.
@@ -41,7 +41,7 @@ const MAX_CRASHES: usize = 5;
 const RESTART_PAUSE: Duration = Duration::from_secs(1);
 
 /// The other nodes on this machine, with their addresses.
-pub(crate) type Neighbours = BTreeMap<PeerId, Vec<Multiaddr>>;
+pub(crate) type Neighbours = SortedMap<PeerId, Vec<Multiaddr>>;
 
 /// What the run directory's task reports.
 #[derive(Debug)]
@@ -400,10 +400,10 @@ mod tests {
         let mut b = files(&dir);
         a.ensure_written(&addresses(1)).unwrap();
         b.ensure_written(&addresses(2)).unwrap();
-        assert_eq!(a.scan_others().unwrap(), Neighbours::from([(b.me, addresses(2))]));
-        assert_eq!(b.scan_others().unwrap(), Neighbours::from([(a.me, addresses(1))]));
+        assert_eq!(a.scan_others().unwrap(), Neighbours::from_iter([(b.me, addresses(2))]));
+        assert_eq!(b.scan_others().unwrap(), Neighbours::from_iter([(a.me, addresses(1))]));
         b.ensure_written(&addresses(3)).unwrap();
-        assert_eq!(a.scan_others().unwrap(), Neighbours::from([(b.me, addresses(3))]));
+        assert_eq!(a.scan_others().unwrap(), Neighbours::from_iter([(b.me, addresses(3))]));
         b.remove();
         assert_eq!(a.scan_others().unwrap(), Neighbours::new());
         assert_eq!(fs::read_dir(&dir).unwrap().count(), 2, "only a's files are left");
@@ -431,7 +431,7 @@ mod tests {
         fs::remove_dir_all(&dir).unwrap();
         a.ensure_written(&addresses(1)).unwrap();
         b.ensure_written(&addresses(2)).unwrap();
-        assert_eq!(b.scan_others().unwrap(), Neighbours::from([(a.me, addresses(1))]));
+        assert_eq!(b.scan_others().unwrap(), Neighbours::from_iter([(a.me, addresses(1))]));
     }
 
     #[test]

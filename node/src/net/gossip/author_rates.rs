@@ -4,14 +4,12 @@
 //! than the loudest of them. So programs that all send thousands of messages a second are all heard, and where people chat,
 //! a flood leaves the computer time for them.
 
-use std::{
-    collections::BTreeMap,
-    time::{Duration, Instant},
-};
+use std::time::{Duration, Instant};
 
 use distchat_crdt::AuthorId;
 
 use super::author_limits::MAX_AUTHORS;
+use crate::util::sorted_map::SortedMap;
 use crate::util::token_bucket::Rate;
 
 /// The limit for an author who talks alone.
@@ -36,7 +34,7 @@ pub(super) enum Speaker {
 pub(super) struct AuthorRates {
     /// When the current period began.
     since: Instant,
-    counted: BTreeMap<Speaker, u64>,
+    counted: SortedMap<Speaker, u64>,
     /// The two loudest speakers of this period, the louder one first. The second sets the limit of the first.
     loudest: [Volume; 2],
     /// The same for the period before.
@@ -52,7 +50,12 @@ struct Volume {
 
 impl AuthorRates {
     pub(super) fn new(now: Instant) -> Self {
-        Self { since: now, counted: BTreeMap::new(), loudest: Default::default(), previous_loudest: Default::default() }
+        Self {
+            since: now,
+            counted: SortedMap::new(),
+            loudest: Default::default(),
+            previous_loudest: Default::default(),
+        }
     }
 
     /// Counts what a speaker has said.

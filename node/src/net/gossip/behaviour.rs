@@ -11,7 +11,7 @@
 //! Gossip guarantees nothing. A frame may be dropped at any step, because anti-entropy later fetches whatever is missing.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeSet,
     sync::Arc,
     task::{Context, Poll},
     time::{Duration, Instant},
@@ -45,6 +45,7 @@ use super::{
     topics::{OwnTopics, SubscriptionFilter},
 };
 use crate::net::{Gate, counters::LiveCounters};
+use crate::util::sorted_map::SortedMap;
 
 /// Gossip in the topics of this node's rooms.
 pub(in crate::net) struct Gossip {
@@ -52,7 +53,7 @@ pub(in crate::net) struct Gossip {
     /// The subscribed topics. gossipsub shares this set, and drops the frames of other topics.
     topics: OwnTopics,
     /// The key with which each topic's frames are encrypted.
-    keys: BTreeMap<Topic, GossipKey>,
+    keys: SortedMap<Topic, GossipKey>,
     /// Topics from which this node has unsubscribed at some time, at most [`MAX_TOPICS`]. See [`Self::has_subscriber`].
     once_left: BTreeSet<Topic>,
     /// Filters what peers send, before gossipsub sees it.
@@ -199,7 +200,7 @@ impl Gossip {
         Ok(Self {
             gossipsub: gossipsub(topics.clone(), subscriptions.clone())?,
             topics,
-            keys: BTreeMap::new(),
+            keys: SortedMap::new(),
             once_left: BTreeSet::new(),
             intake: Intake::new(gate, subscriptions, counting),
             author_limits: AuthorLimits::new(Instant::now()),

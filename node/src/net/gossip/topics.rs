@@ -11,7 +11,7 @@
 //! in a room that is joined later reaches that peer through others.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeSet,
     io,
     sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock},
 };
@@ -24,6 +24,7 @@ use libp2p::{
 
 use super::{MAX_TOPICS, room_topic};
 use crate::net::counters::LiveCounters;
+use crate::util::sorted_map::SortedMap;
 
 /// The topics of this node's rooms. As gossipsub's "transform", it sees each received message first, counts it, and drops it
 /// if its topic is foreign.
@@ -87,7 +88,7 @@ pub(crate) struct SubscriptionFilter {
 /// unsubscribing is not counted.
 #[derive(Debug, Default)]
 struct ForeignSubscriptions {
-    by_peer: BTreeMap<PeerId, usize>,
+    by_peer: SortedMap<PeerId, usize>,
     from_pool: usize,
     /// The peer whose subscriptions are being processed.
     current_peer: Option<PeerId>,

@@ -10,7 +10,7 @@
 //! The number of connection attempts from each address is limited before that, because a handshake is work.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeSet,
     net::{IpAddr, Ipv4Addr},
     time::{Duration, Instant},
 };
@@ -21,6 +21,7 @@ use thiserror::Error;
 
 use super::origin::Origin;
 use crate::net::entered::Entered;
+use crate::util::sorted_map::SortedMap;
 use crate::util::token_bucket::{Rate, TokenBucket};
 
 /// How many connections opened by others there may be.
@@ -62,7 +63,7 @@ pub(super) enum Denied {
 
 /// Limits the connection attempts of each address with a token bucket.
 #[derive(Debug, Default)]
-struct AttemptLimiter(BTreeMap<Origin, TokenBucket>);
+struct AttemptLimiter(SortedMap<Origin, TokenBucket>);
 
 impl AttemptLimiter {
     /// Whether this address may begin another handshake.
@@ -98,7 +99,7 @@ pub(super) type Evicted = (PeerId, ConnectionId);
 #[derive(Debug)]
 struct InboundConnections {
     places: usize,
-    connections: BTreeMap<ConnectionId, InboundConnection>,
+    connections: SortedMap<ConnectionId, InboundConnection>,
     /// When a member that is alone at its address last made way: see [`ROTATION`].
     rotated: Option<Instant>,
     rng: SmallRng,
@@ -121,7 +122,7 @@ impl InboundConnections {
         newcomer: InboundConnection,
         entered: impl Fn(&PeerId) -> bool,
     ) -> Result<Option<Evicted>, Denied> {
-        let mut by_origin: BTreeMap<Origin, usize> = BTreeMap::new();
+        let mut by_origin: SortedMap<Origin, usize> = SortedMap::new();
         for other in self.connections.values() {
             *by_origin.entry(other.origin).or_default() += 1;
         }
@@ -213,7 +214,7 @@ pub(super) struct Admission {
 impl Admission {
     pub(super) fn new(entered: Entered) -> Self {
         let rng = SmallRng::seed_from_u64(rand::random());
-        let inbound = InboundConnections { places: MAX_INBOUND, connections: BTreeMap::new(), rotated: None, rng };
+        let inbound = InboundConnections { places: MAX_INBOUND, connections: SortedMap::new(), rotated: None, rng };
         Self { entered, attempts: AttemptLimiter::default(), inbound }
     }
 

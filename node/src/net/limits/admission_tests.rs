@@ -17,7 +17,7 @@ impl AdmissionFixture {
     fn with(places: usize) -> Self {
         let rng = SmallRng::seed_from_u64(7);
         Self {
-            connections: InboundConnections { places, connections: BTreeMap::new(), rotated: None, rng },
+            connections: InboundConnections { places, connections: SortedMap::new(), rotated: None, rng },
             next: 0,
             members: BTreeSet::new(),
         }

@@ -11,11 +11,12 @@
 //! never cut, and [`PER_SECOND`] bytes a second, so that no peer is stuck. The initial allowance comes out of a fund for the
 //! connection's address (see [`Funds`]), so reconnecting gains nothing.
 
-use std::{collections::BTreeMap, time::Instant};
+use std::time::Instant;
 
 use distchat_crdt::sync::{Filter, Request, Wanted};
 
 use super::origin::Origin;
+use crate::util::sorted_map::SortedMap;
 use crate::util::token_bucket::{Rate, TokenBucket};
 
 /// What a connection begins with, and the minimum when the fund of its address is used up.
@@ -97,7 +98,7 @@ impl Allowance {
 
 /// The initial allowances that are left for each address.
 #[derive(Debug, Default)]
-pub(crate) struct Funds(BTreeMap<Origin, TokenBucket>);
+pub(crate) struct Funds(SortedMap<Origin, TokenBucket>);
 
 impl Funds {
     /// Takes the initial allowance of a new connection out of its address's fund. A circuit has no `origin`.

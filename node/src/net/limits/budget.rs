@@ -1,7 +1,6 @@
 //! Limits what a peer may cost: the bytes of the answers that it gets, and its offences.
 
 use std::{
-    collections::BTreeMap,
     fmt,
     time::{Duration, Instant},
 };
@@ -12,6 +11,7 @@ use distchat_crdt::{
 };
 use libp2p::PeerId;
 
+use crate::util::sorted_map::SortedMap;
 use crate::util::token_bucket::Rate;
 
 /// How many bytes of answers a peer may get at once, and how many a second after that.
@@ -98,9 +98,9 @@ impl fmt::Display for Offence {
 /// Counts the offences of each peer, and remembers which peers are refused.
 #[derive(Debug, Default)]
 pub(crate) struct Offences {
-    charged: BTreeMap<PeerId, OffenceCount>,
+    charged: SortedMap<PeerId, OffenceCount>,
     /// Until when each peer is refused.
-    refused: BTreeMap<PeerId, Instant>,
+    refused: SortedMap<PeerId, Instant>,
 }
 
 #[derive(Debug)]
@@ -148,7 +148,7 @@ impl Offences {
 
     /// Removes and returns the peers whose refusal is over.
     pub(crate) fn pardon(&mut self, now: Instant) -> Vec<PeerId> {
-        self.refused.extract_if(.., |_, until| *until <= now).map(|(peer, _)| peer).collect()
+        self.refused.extract_if(|_, until| *until <= now).map(|(peer, _)| peer).collect()
     }
 }
 

@@ -4,7 +4,7 @@
 //! always comes with new keys would slowly fill the memory.
 
 use std::{
-    collections::{BTreeMap, BTreeSet, VecDeque},
+    collections::{BTreeSet, VecDeque},
     convert::Infallible,
     sync::Arc,
     task::{Context, Poll, Waker},
@@ -21,6 +21,7 @@ use libp2p::{
 
 use super::admission::{Admission, Denied, Evicted};
 use crate::net::{counters::LiveCounters, entered::Entered};
+use crate::util::sorted_map::SortedMap;
 
 /// How many connections a node opens to peers that discovery has found. With those that others open, 200 nodes form a full mesh.
 pub(crate) const MAX_FOUND_DIALLED: usize = 128;
@@ -34,9 +35,9 @@ const MAX_PER_PEER: usize = 4;
 #[derive(Debug)]
 pub(crate) struct Limits {
     counting: Arc<LiveCounters>,
-    per_peer: BTreeMap<PeerId, usize>,
+    per_peer: SortedMap<PeerId, usize>,
     dialled: BTreeSet<ConnectionId>,
-    circuits: BTreeMap<ConnectionId, PeerId>,
+    circuits: SortedMap<ConnectionId, PeerId>,
     admission: Admission,
     to_close: VecDeque<Evicted>,
     waker: Option<Waker>,
@@ -46,9 +47,9 @@ impl Limits {
     pub(crate) fn new(entered: Entered, counting: Arc<LiveCounters>) -> Self {
         Self {
             counting,
-            per_peer: BTreeMap::new(),
+            per_peer: SortedMap::new(),
             dialled: BTreeSet::new(),
-            circuits: BTreeMap::new(),
+            circuits: SortedMap::new(),
             admission: Admission::new(entered),
             to_close: VecDeque::new(),
             waker: None,

@@ -26,6 +26,7 @@ use tokio::sync::oneshot;
 
 use super::origin::Origin;
 use crate::net::counters::LiveCounters;
+use crate::util::sorted_map::SortedMap;
 
 /// How many connections may be in setup at once. Each takes a socket and some KiB.
 const MAX_WAITING: usize = 128;
@@ -103,7 +104,7 @@ struct Handshake {
 impl HandshakeTable {
     /// The connection that is closed first.
     fn next_to_evict(&self) -> Option<u64> {
-        let mut by_origin: BTreeMap<Origin, usize> = BTreeMap::new();
+        let mut by_origin: SortedMap<Origin, usize> = SortedMap::new();
         for handshake in self.all.values() {
             *by_origin.entry(handshake.origin).or_default() += 1;
         }

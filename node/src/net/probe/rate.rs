@@ -1,10 +1,11 @@
 //! Limits how often a node accepts requests to help with a network test.
 
 use std::{
-    collections::BTreeMap,
     net::IpAddr,
     time::{Duration, Instant},
 };
+
+use crate::util::sorted_map::SortedMap;
 
 /// How many requests from one address are accepted in a minute.
 pub(in crate::net) const PER_MINUTE: u32 = 12;
@@ -14,7 +15,7 @@ const MINUTE: Duration = Duration::from_secs(60);
 
 /// Requests by address. They are not counted by peer, because peer ids cost nothing.
 #[derive(Debug, Default)]
-pub(in crate::net) struct Rates(BTreeMap<IpAddr, RequestCount>);
+pub(in crate::net) struct Rates(SortedMap<IpAddr, RequestCount>);
 
 #[derive(Debug)]
 struct RequestCount {

@@ -11,7 +11,7 @@ pub(crate) mod wire;
 mod wire_tests;
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeSet,
     net::IpAddr,
     time::{Duration, Instant},
 };
@@ -33,6 +33,7 @@ use crate::model::private::{
     PrivateError,
     relay::{FarPeer, MAX_RELAYS, Nat, PunchFailure, RelayState},
 };
+use crate::util::sorted_map::SortedMap;
 
 /// How long a relay holds back the answer to [`wire::Request::Wait`] at most.
 pub(crate) const LONGEST_WAIT: Duration = Duration::from_secs(40);
@@ -96,7 +97,7 @@ pub(crate) struct LinkStatus {
     /// The size of the largest file that the relay takes. `None` without a welcome, or if the relay takes no files.
     pub(crate) max_file: Option<u64>,
     /// For each tag, a number that changes whenever there may be new items.
-    pub(crate) mail: BTreeMap<Tag, u64>,
+    pub(crate) mail: SortedMap<Tag, u64>,
     /// The time up to which `mail` is current, in milliseconds since 1970. It advances in long steps, so that an idle link
     /// rarely wakes anybody.
     pub(crate) current_ms: u64,
@@ -142,15 +143,15 @@ impl Far {
 /// The links, by the peer ids of their relays. This outlives a crash of the network task.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Links {
-    pub(super) wanted: watch::Sender<BTreeMap<PeerId, WantedLink>>,
-    pub(super) status: watch::Sender<BTreeMap<PeerId, LinkStatus>>,
+    pub(super) wanted: watch::Sender<SortedMap<PeerId, WantedLink>>,
+    pub(super) status: watch::Sender<SortedMap<PeerId, LinkStatus>>,
     pub(super) far: watch::Sender<Vec<Far>>,
     /// Where peers' requests for gaps go.
     gaps_queue: watch::Sender<Option<mpsc::Sender<gaps::GapsRequest>>>,
 }
 
 impl Links {
-    pub(crate) fn want(&self, wanted: BTreeMap<PeerId, WantedLink>) {
+    pub(crate) fn want(&self, wanted: SortedMap<PeerId, WantedLink>) {
         self.wanted.send_if_modified(|old| {
             let has_changed = *old != wanted;
             *old = wanted;
@@ -160,7 +161,7 @@ impl Links {
 
     /// Notes that no relay is connected any more.
     pub(super) fn close_all(&self) {
-        self.status.send_replace(BTreeMap::new());
+        self.status.send_replace(SortedMap::new());
         self.far.send_replace(Vec::new());
     }
 
@@ -175,7 +176,7 @@ impl Links {
         self.status.borrow().values().find(|status| status.addresses.contains(address)).cloned().unwrap_or_default()
     }
 
-    pub(crate) fn changes(&self) -> watch::Receiver<BTreeMap<PeerId, LinkStatus>> {
+    pub(crate) fn changes(&self) -> watch::Receiver<SortedMap<PeerId, LinkStatus>> {
         self.status.subscribe()
     }
 

@@ -4,10 +4,7 @@
 //! A single instance (dcutr 0.15) would name the addresses of every network that a laptop was on, and those that any peer
 //! claims to see. It would also remember each attempt for ever.
 
-use std::{
-    collections::BTreeMap,
-    task::{Context, Poll},
-};
+use std::task::{Context, Poll};
 
 use libp2p::{
     Multiaddr, PeerId,
@@ -20,19 +17,20 @@ use libp2p::{
 };
 
 use crate::net::address::is_circuit;
+use crate::util::sorted_map::SortedMap;
 
 pub(in crate::net) struct Punch {
     me: PeerId,
     /// This node's addresses, as its relays see them now.
     pub(in crate::net) observed: Vec<Multiaddr>,
-    circuits: BTreeMap<ConnectionId, dcutr::Behaviour>,
+    circuits: SortedMap<ConnectionId, dcutr::Behaviour>,
     /// DCUtR acts only after an event, so it is not polled otherwise.
     has_events: bool,
 }
 
 impl Punch {
     pub(in crate::net) fn new(me: PeerId) -> Self {
-        Self { me, observed: Vec::new(), circuits: BTreeMap::new(), has_events: false }
+        Self { me, observed: Vec::new(), circuits: SortedMap::new(), has_events: false }
     }
 
     fn begin(&mut self, circuit: ConnectionId) -> &mut dcutr::Behaviour {

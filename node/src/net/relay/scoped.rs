@@ -1,7 +1,7 @@
 //! Runs a libp2p behaviour on only some of a swarm's connections. The behaviour knows nothing of the others.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeSet,
     ops::{Deref, DerefMut},
     task::{Context, Poll},
 };
@@ -15,19 +15,21 @@ use libp2p::{
     },
 };
 
+use crate::util::sorted_map::SortedMap;
+
 type Scope = Box<dyn Fn(&PeerId, &Multiaddr) -> bool + Send>;
 
 /// A behaviour with a scope. In a swarm, it must come after all behaviours that may deny a connection.
 pub(crate) struct Scoped<B> {
     inner: B,
     scope: Scope,
-    connections: BTreeMap<PeerId, BTreeSet<ConnectionId>>,
+    connections: SortedMap<PeerId, BTreeSet<ConnectionId>>,
 }
 
 impl<B> Scoped<B> {
     /// `scope` selects connections by their peer and remote address.
     pub(crate) fn new(inner: B, scope: impl Fn(&PeerId, &Multiaddr) -> bool + Send + 'static) -> Self {
-        Self { inner, scope: Box::new(scope), connections: BTreeMap::new() }
+        Self { inner, scope: Box::new(scope), connections: SortedMap::new() }
     }
 
     fn add_if_in_scope(&mut self, id: ConnectionId, peer: PeerId, remote: &Multiaddr) -> bool {

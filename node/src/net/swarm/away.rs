@@ -2,7 +2,7 @@
 //!
 //! A peer whose room is new would otherwise take the network for its home, and let in everybody on it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use distchat_crdt::{Topic, sync::List};
 use libp2p::{
@@ -12,6 +12,7 @@ use libp2p::{
 
 use super::NetworkTask;
 use crate::net::sync::short_frames::ShortFrames;
+use crate::util::sorted_map::SortedMap;
 
 pub(super) const PROTOCOL: StreamProtocol = StreamProtocol::new("/distchat/away/1");
 /// How many rooms a request names at most.
@@ -23,7 +24,7 @@ pub(super) type AwayCodec = ShortFrames<Topics, (), { 64 * MAX_TOPICS }>;
 /// The admissions that wait for a peer's answer. Each peer has one request at a time.
 #[derive(Debug, Default)]
 pub(super) struct Notices {
-    by_peer: BTreeMap<PeerId, PendingNotice>,
+    by_peer: SortedMap<PeerId, PendingNotice>,
 }
 
 #[derive(Debug, Default)]

@@ -1,6 +1,6 @@
 //! Carries out the dialler's decisions: resolves names, dials, and keeps the address book up to date.
 
-use std::{collections::BTreeMap, io, net::IpAddr, time::Instant};
+use std::{io, net::IpAddr, time::Instant};
 
 use futures::{FutureExt, future::BoxFuture, stream::FuturesUnordered};
 use libp2p::{
@@ -24,7 +24,7 @@ use crate::{
         },
         error::ConnectError,
     },
-    util::time::now_ms,
+    util::{sorted_map::SortedMap, time::now_ms},
 };
 
 /// A dial, and the addresses of its host's name.
@@ -35,7 +35,7 @@ pub(super) type Resolved = (Dial, io::Result<Vec<Multiaddr>>);
 pub(super) struct Dials {
     pub(super) resolving: FuturesUnordered<BoxFuture<'static, Resolved>>,
     /// Each with the addresses to try if this one fails.
-    connecting: BTreeMap<ConnectionId, (Dial, Vec<Multiaddr>)>,
+    connecting: SortedMap<ConnectionId, (Dial, Vec<Multiaddr>)>,
     /// The bare addresses that a person has given, and that have not worked since.
     unreached: Vec<Multiaddr>,
 }

@@ -1,6 +1,6 @@
 //! Passes gossip frames and verdicts between the rooms and [`Gossip`](crate::net::gossip::Gossip).
 
-use std::{collections::BTreeMap, time::Instant};
+use std::time::Instant;
 
 use distchat_crdt::Topic;
 use libp2p::{
@@ -18,6 +18,7 @@ use crate::net::{
     },
     limits::budget::Offence,
 };
+use crate::util::sorted_map::SortedMap;
 
 /// How many frames are published at a time. The connections must then have their turn, because the queue for each peer
 /// ([`QUEUE`]) has no space for more.
@@ -113,7 +114,7 @@ impl NetworkTask {
 
     /// The rooms' topics that connected peers subscribe to. gossipsub limits how many a peer may have.
     pub(super) fn subscribers(&self) -> Vec<(Topic, Vec<PeerId>)> {
-        let mut by_topic: BTreeMap<Topic, Vec<PeerId>> = BTreeMap::new();
+        let mut by_topic: SortedMap<Topic, Vec<PeerId>> = SortedMap::new();
         for (peer, topic) in self.swarm.behaviour().chat.gossip.subscribers() {
             by_topic.entry(topic).or_default().push(peer);
         }

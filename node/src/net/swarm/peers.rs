@@ -1,15 +1,12 @@
 //! The connected peers, and their connections.
 
-use std::{
-    collections::BTreeMap,
-    time::{Duration, Instant},
-};
+use std::time::{Duration, Instant};
 
 use libp2p::{Multiaddr, PeerId, swarm::ConnectionId};
 
 use crate::{
     net::address::{ip, tcp},
-    util::token_bucket::TokenBucket,
+    util::{sorted_map::SortedMap, token_bucket::TokenBucket},
 };
 
 /// How long a peer may take to identify itself.
@@ -23,12 +20,12 @@ const PUNCHING_TIME: Duration = Duration::from_secs(18);
 
 /// The connected peers.
 #[derive(Debug, Default)]
-pub(super) struct Peers(BTreeMap<PeerId, Peer>);
+pub(super) struct Peers(SortedMap<PeerId, Peer>);
 
 /// A connected peer.
 #[derive(Debug, Default)]
 pub(super) struct Peer {
-    connections: BTreeMap<ConnectionId, Connection>,
+    connections: SortedMap<ConnectionId, Connection>,
     /// The peer has shown that it speaks the protocol.
     pub(super) ready: bool,
     /// The peer does not speak the protocol, and has connected only to test the network.

@@ -29,7 +29,10 @@ use crate::{
         switch::Mode,
         sync::inbox::Inbox,
     },
-    util::restart::{Decision, Intensity},
+    util::{
+        restart::{Decision, Intensity},
+        sorted_map::SortedMap,
+    },
 };
 
 /// How long a member's VPN address waits after the start, so that colleagues in one office meet over its LAN.
@@ -51,7 +54,7 @@ pub(super) struct Supervised {
 #[derive(Clone, Default)]
 struct MutableState {
     rooms: BTreeMap<u32, JoinedRoom>,
-    topics: BTreeMap<Topic, u32>,
+    topics: SortedMap<Topic, u32>,
     /// Addresses that the user has asked to connect to.
     wanted: Vec<(Multiaddr, Reason)>,
     /// The addresses on which the task listens, with the ports that the system chose.

@@ -2,7 +2,7 @@
 //!
 //! The invariant: every admitted request is counted, for its peer and for all, until its [`Grant`] is settled.
 
-use std::{collections::BTreeMap, time::Instant};
+use std::time::Instant;
 
 use distchat_crdt::sync::{MAX_PAGE, Refusal, Request, Response};
 use libp2p::{PeerId, request_response::InboundRequestId};
@@ -14,7 +14,7 @@ use crate::{
         budget::{ANSWERS, cost, cost_of_offer},
         origin::Origin,
     },
-    util::token_bucket::TokenBucket,
+    util::{sorted_map::SortedMap, token_bucket::TokenBucket},
 };
 
 /// How many requests may wait for rooms, and how many of these may be *offers*, which carry messages.
@@ -23,7 +23,7 @@ const MAX_TOTAL_LOAD: Load = Load { requests: 512, offers: 32 };
 
 #[derive(Debug, Default)]
 pub(crate) struct Inbound {
-    quotas: BTreeMap<PeerId, PeerQuota>,
+    quotas: SortedMap<PeerId, PeerQuota>,
     load: Load,
     /// Responses that peers have not *taken* yet: their connections have not accepted all the bytes.
     unsent: SendBuffer<InboundRequestId>,

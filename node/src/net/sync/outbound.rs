@@ -2,12 +2,13 @@
 //!
 //! The invariant: each peer has at most [`MAX_OPEN`] open requests, and requests wait only while it has that many.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use distchat_crdt::sync::Request;
 use libp2p::PeerId;
 
 use super::routing::{Merged, RequestPart};
+use crate::util::sorted_map::SortedMap;
 
 /// How many requests to one peer may be open, and how many more may wait. A transfer with long round trips needs 24 open
 /// ones.
@@ -19,8 +20,8 @@ const MAX_WAITING_OFFERS: usize = 8;
 /// The requests by the ids under which they were sent.
 #[derive(Debug)]
 pub(crate) struct Outbound<Id> {
-    sent: BTreeMap<Id, (PeerId, Vec<RequestPart>)>,
-    queues: BTreeMap<PeerId, PeerQueue>,
+    sent: SortedMap<Id, (PeerId, Vec<RequestPart>)>,
+    queues: SortedMap<PeerId, PeerQueue>,
 }
 
 #[derive(Debug, Default)]
@@ -61,7 +62,7 @@ pub(crate) struct EndedRequest {
 
 impl<Id: Ord> Outbound<Id> {
     pub(crate) fn new() -> Self {
-        Self { sent: BTreeMap::new(), queues: BTreeMap::new() }
+        Self { sent: SortedMap::new(), queues: SortedMap::new() }
     }
 
     /// Takes a request to a connected peer.

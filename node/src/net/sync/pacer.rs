@@ -14,12 +14,14 @@
 //! A peer whose pages are early time after time is not behind that queue. It earns *credit*: pages that need not wait.
 
 use std::{
-    collections::{BTreeMap, VecDeque},
+    collections::VecDeque,
     time::{Duration, Instant},
 };
 
 use distchat_crdt::sync::{Request, Response};
 use libp2p::PeerId;
+
+use crate::util::sorted_map::SortedMap;
 
 /// The shortest page that askers ask for. The gap is meant for a page of this length, and is scaled for others.
 const PAGE: usize = 8 * 1024;
@@ -78,7 +80,7 @@ pub(crate) struct PacedPage {
 /// Holds a `T`, the response to send, for each page. The number of pages is limited by [`super::send_buffer`].
 #[derive(Debug)]
 pub(crate) struct Pacer<T> {
-    flows: BTreeMap<PeerId, Flow<T>>,
+    flows: SortedMap<PeerId, Flow<T>>,
     gap: Duration,
     /// When the next turn is, without a backlog.
     turn: Instant,
@@ -114,7 +116,7 @@ struct HeldPage<T> {
 
 impl<T> Pacer<T> {
     pub(crate) fn new(now: Instant) -> Self {
-        Self { flows: BTreeMap::new(), gap: FIRST_GAP, turn: now }
+        Self { flows: SortedMap::new(), gap: FIRST_GAP, turn: now }
     }
 
     /// Takes the acknowledgement in a request. Returns the id of the page that it asks for. `None` unless it is a fetch

@@ -11,7 +11,7 @@ struct Fetching {
     round_trip: Duration,
     /// The link of each peer, and until when each link is busy.
     links: Vec<usize>,
-    busy: BTreeMap<usize, Instant>,
+    busy: SortedMap<usize, Instant>,
     under_way: Vec<Acknowledgement>,
 }
 
@@ -43,7 +43,7 @@ impl Fetching {
                 pacer.add(now, page, (index, page.id));
             }
         }
-        Self { pacer, now, round_trip, links, busy: BTreeMap::new(), under_way: Vec::new() }
+        Self { pacer, now, round_trip, links, busy: SortedMap::new(), under_way: Vec::new() }
     }
 
     fn run(&mut self, seconds: u32) -> Traffic {

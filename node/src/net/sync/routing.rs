@@ -28,7 +28,7 @@ use tokio::{
 use super::{fair_queue::FairQueue, inbox::Inbox};
 use crate::{
     net::{NetInput, RECEPTION, entered::Entered},
-    util::time::now_ms,
+    util::{sorted_map::SortedMap, time::now_ms},
 };
 
 /// The handle that no room ever gets.
@@ -45,7 +45,7 @@ const MAX_AWAKE: usize = 1024;
 pub(crate) struct Rooms {
     pub(crate) entered: Entered,
     rooms: BTreeMap<u32, RoomQueues>,
-    topics: BTreeMap<Topic, u32>,
+    topics: SortedMap<Topic, u32>,
     last_handle: u32,
     /// The rooms for which inputs may be waiting.
     waiting: BTreeSet<u32>,
@@ -443,7 +443,7 @@ pub(crate) struct Merged {
 pub(crate) fn merge(requests: Vec<OutgoingRequest>) -> Vec<Merged> {
     let mut merged: Vec<Merged> = Vec::with_capacity(requests.len());
     // Where in `merged` the newest hello to each peer is.
-    let mut last_hello: BTreeMap<PeerId, usize> = BTreeMap::new();
+    let mut last_hello: SortedMap<PeerId, usize> = SortedMap::new();
     for OutgoingRequest { handle, peer, id, request } in requests {
         let Request::Hello(hello) = request else {
             merged.push(Merged { peer, request, parts: vec![RequestPart { handle, id, rooms: 0 }] });

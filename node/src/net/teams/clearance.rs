@@ -8,10 +8,7 @@
 //! not know of a removal and pass messages on. Either way, this node has nothing for it that was written after the
 //! removal.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    time::Duration,
-};
+use std::{collections::BTreeSet, time::Duration};
 
 use distchat_crdt::{
     AuthorId,
@@ -24,6 +21,7 @@ use tokio::{
 };
 
 use crate::model::team::greeting::AdmissionPolicy;
+use crate::util::sorted_map::SortedMap;
 
 /// How long a member has to confirm a new epoch.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(2);
@@ -38,11 +36,11 @@ pub(crate) struct Clearances(watch::Sender<ClearanceTable>);
 
 #[derive(Debug, Default)]
 struct ClearanceTable {
-    policies: BTreeMap<TeamId, AdmissionPolicy>,
+    policies: SortedMap<TeamId, AdmissionPolicy>,
     /// When each peer connected. What it confirmed on an earlier connection does not count.
-    connected_since: BTreeMap<PeerId, Instant>,
-    inside: BTreeMap<(TeamId, PeerId), (AuthorId, Epoch)>,
-    stale: BTreeMap<(TeamId, PeerId), Expulsion>,
+    connected_since: SortedMap<PeerId, Instant>,
+    inside: SortedMap<(TeamId, PeerId), (AuthorId, Epoch)>,
+    stale: SortedMap<(TeamId, PeerId), Expulsion>,
 }
 
 /// When a stale peer is disconnected.
@@ -69,7 +67,7 @@ impl ClearanceTable {
 impl Clearances {
     /// Marks the peers as stale that the new policies do not admit. Call this before anything else that follows from a
     /// new roster.
-    pub(crate) fn set_policies(&self, new: BTreeMap<TeamId, AdmissionPolicy>) {
+    pub(crate) fn set_policies(&self, new: SortedMap<TeamId, AdmissionPolicy>) {
         self.0.send_if_modified(|ClearanceTable { policies, inside, stale, .. }| {
             for (key @ (team, _), (author, epoch)) in &*inside {
                 let policy = new.get(team);
@@ -104,7 +102,7 @@ impl Clearances {
     }
 
     /// The connected peers, and when each has connected.
-    pub(crate) fn connected_since(&self) -> BTreeMap<PeerId, Instant> {
+    pub(crate) fn connected_since(&self) -> SortedMap<PeerId, Instant> {
         self.0.borrow().connected_since.clone()
     }
 
@@ -171,13 +169,11 @@ mod tests {
 
     const TEAM: TeamId = TeamId([1; 32]);
 
-    fn policy(epoch: u8, admitted: &[u8], excluded: &[u8]) -> BTreeMap<TeamId, AdmissionPolicy> {
+    fn policy(epoch: u8, admitted: &[u8], excluded: &[u8]) -> SortedMap<TeamId, AdmissionPolicy> {
         let authors = |all: &[u8]| all.iter().map(|byte| AuthorId([*byte; 32])).collect();
-        [(
-            TEAM,
-            AdmissionPolicy { epoch: Epoch([epoch; 32]), admitted: authors(admitted), excluded: authors(excluded) },
-        )]
-        .into()
+        let policy =
+            AdmissionPolicy { epoch: Epoch([epoch; 32]), admitted: authors(admitted), excluded: authors(excluded) };
+        SortedMap::from_iter([(TEAM, policy)])
     }
 
     #[tokio::test]

@@ -1,6 +1,6 @@
 //! The tasks that find out whether a peer with the user's key is a device or a clone.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 
 use futures::future::join_all;
 use libp2p::PeerId;
@@ -16,6 +16,7 @@ use crate::{
     },
     node::{account_file::AccountFile, registry::OpenRooms, wiring::Wiring},
     room::{GreetPartner, OwnPeer, OwnPeers},
+    util::sorted_map::SortedMap,
 };
 
 /// The pause after a greeting without an answer: at first, and at most. A peer of an older release never answers.
@@ -65,7 +66,7 @@ impl Meeting {
     /// Greets each peer that has proved the user's key, and notes when it has gone.
     pub(super) async fn greet(self: Arc<Self>) {
         let mut pause = PAUSE;
-        let mut met_before = BTreeMap::<PeerId, OwnPeer>::new();
+        let mut met_before = SortedMap::<PeerId, OwnPeer>::new();
         loop {
             let met = self.own_peers.all();
             let mut new = self.pins.peers_of(self.account.me());

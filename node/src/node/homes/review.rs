@@ -9,7 +9,7 @@
 //! The *guard* is the user's setting `--guard`. It is *undecided* while they have chosen neither `on` nor `off`.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeSet,
     sync::Arc,
     time::{Duration, Instant, SystemTime},
 };
@@ -31,6 +31,7 @@ use crate::{
     },
     net::{ArrivalRoute, Gate, PeerAtGate},
     room::Slot,
+    util::sorted_map::SortedMap,
 };
 
 /// How long a peer is held before the user is asked. Meanwhile, a member may pass on the peer's member record, which
@@ -53,8 +54,8 @@ pub(super) struct Review {
     /// Arrivals whose network cannot be identified yet.
     pub(super) unplaced: Vec<ArrivalRoute>,
     pub(super) rules: Rules,
-    locations: BTreeMap<PeerId, KnownLocation>,
-    pub(super) held: BTreeMap<(Topic, PeerId), Held>,
+    locations: SortedMap<PeerId, KnownLocation>,
+    pub(super) held: SortedMap<(Topic, PeerId), Held>,
     /// The rooms and networks for which held peers were reported in this run.
     reported: BTreeSet<(Topic, NetworkId)>,
     /// The rooms and networks for which the user was warned that strangers enter.
@@ -181,14 +182,14 @@ impl Review {
 
     /// Admits or holds each candidate. Returns whether any waits for its network to be identified.
     async fn judge_all(&mut self, homes: &HomeNetworks, candidates: &[PeerAtGate]) -> Result<bool, RoomError> {
-        let mut slots = BTreeMap::new();
+        let mut slots = SortedMap::new();
         if !candidates.is_empty() {
             slots.extend(homes.open_rooms.slots().into_iter().map(|slot| (slot.id.topic(), slot)));
         }
         let connected: BTreeSet<PeerId> = homes.network.peers().into_iter().map(|(peer, _)| peer).collect();
         self.locations.retain(|peer, _| connected.contains(peer));
         let mut is_unresolved = false;
-        let mut all_held = BTreeMap::new();
+        let mut all_held = SortedMap::new();
         for candidate in candidates {
             let peer = candidate.peer;
             if !connected.contains(&peer) {

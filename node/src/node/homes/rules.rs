@@ -5,7 +5,7 @@
 //! homes. The *guard* is the user's setting `--guard`, which is *undecided* until they choose.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeSet,
     time::{Duration, Instant},
 };
 
@@ -24,6 +24,7 @@ use crate::{
     },
     net::{ArrivalRoute, PeerAtGate},
     room::Slot,
+    util::sorted_map::SortedMap,
 };
 
 /// Peers that are found within this time came together with the first one.
@@ -48,7 +49,7 @@ enum PossibleHomes {
 #[derive(Debug, Default)]
 pub(super) struct Rules {
     /// When a peer beyond the router became the first to enter a room. Those on the LAN may merely have been slower.
-    first_beyond: BTreeMap<Topic, Instant>,
+    first_beyond: SortedMap<Topic, Instant>,
     /// The rooms that hold back strangers even if the guard is undecided, because the node has opened them without the
     /// user. The user may have left them with an earlier release, which did not note that.
     pub(super) enforced: BTreeSet<Topic>,

@@ -17,6 +17,7 @@ use crate::{
     },
     room::Room,
     store::arrivals::inbox::MAX_ENTRIES,
+    util::sorted_map::SortedMap,
 };
 
 /// Up to how many unread cards are counted.
@@ -76,8 +77,8 @@ impl Inbox {
         rooms: &[Room],
         groups: &[Group],
         mentions_only: bool,
-    ) -> Result<BTreeMap<RoomName, BTreeMap<Key, Line>>, RoomError> {
-        let mut lines = BTreeMap::new();
+    ) -> Result<SortedMap<RoomName, BTreeMap<Key, Line>>, RoomError> {
+        let mut lines = SortedMap::new();
         for room in rooms {
             let mut keys = BTreeSet::new();
             for group in groups.iter().filter(|group| group.room() == room.name()) {

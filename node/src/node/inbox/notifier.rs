@@ -1,6 +1,6 @@
 //! The task that scans rooms as lines arrive. The scans notify the user.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 
 use distchat_crdt::{RoomName, Topic, sync::SyncState};
 use tokio::time::{Instant, sleep, timeout};
@@ -9,6 +9,7 @@ use super::{rooms_with_inbox, scan::Scanner};
 use crate::{
     node::{registry::OpenRooms, wiring::Wiring},
     room::{ChangedRooms, Room},
+    util::sorted_map::SortedMap,
 };
 
 /// A room is scanned once nothing has arrived there for this long, so that a burst is not slowed, and notifies once.
@@ -51,7 +52,7 @@ impl Notifier {
     }
 
     pub(super) async fn run(self: Arc<Self>) {
-        let mut waiting = BTreeMap::<RoomName, PendingScan>::new();
+        let mut waiting = SortedMap::<RoomName, PendingScan>::new();
         loop {
             let next_quiet = waiting.values().map(|wait| wait.quiet_at).min();
             let pause = match next_quiet {
@@ -101,7 +102,7 @@ impl Notifier {
 }
 
 /// Whether something has arrived in a room, or in one of its earlier rooms.
-fn has_arrival(room: &Room, arrived: &BTreeMap<Topic, ()>) -> bool {
+fn has_arrival(room: &Room, arrived: &SortedMap<Topic, ()>) -> bool {
     let lineage = &room.slot().access.lineage;
     let is_in_earlier = lineage.earlier.iter().any(|earlier| arrived.contains_key(&earlier.full_name.topic));
     is_in_earlier || arrived.contains_key(&lineage.topic)

@@ -38,7 +38,7 @@ use crate::{
         Logged, Position,
         inbox::{InboxEntry, MAX_PENDING, Mark},
     },
-    util::time::now_ms,
+    util::{sorted_map::SortedMap, time::now_ms},
 };
 
 /// How many entries of the log are read at once.
@@ -62,7 +62,7 @@ pub(super) struct Scanner {
     notifies: AtomicBool,
     started_ms: u64,
     /// How far the scans have come, by room and part. The lock is held during a scan, so that nothing notifies twice.
-    progress: Mutex<BTreeMap<Topic, BTreeMap<Topic, ScanProgress>>>,
+    progress: Mutex<SortedMap<Topic, SortedMap<Topic, ScanProgress>>>,
     user: AuthorId,
     account: Arc<AccountFile>,
     state: Arc<UserState>,

@@ -4,11 +4,7 @@
 //! are not open, and *pins* their author to the peer: it remembers the author for as long as the peer is connected. To
 //! introduce this node in the same way, it sends each peer one enter for a random room.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-    time::Duration,
-};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use distchat_crdt::{
     RoomId, Signature, Signer, Verifier,
@@ -23,7 +19,7 @@ use crate::{
     net::{self, Inbox, NetInput, Network, PinnedAuthor, Pins, RECEPTION, RequestError},
     node::{account_file::AccountFile, registry::OpenRooms, services::Services, wiring::Wiring},
     room::{GreetPartner, OwnPeers},
-    util::time::ticker,
+    util::{sorted_map::SortedMap, time::ticker},
 };
 
 /// How many inputs may wait here. Further ones wait in the network, in one queue for each peer.
@@ -55,7 +51,7 @@ struct ReceptionState {
     /// Proves to peers that this node has the user's key.
     signature: Signature,
     /// The peers whose introduction has failed, with the number of the next try.
-    retries: BTreeMap<PeerId, u64>,
+    retries: SortedMap<PeerId, u64>,
     /// Whether users were told that requests are refused.
     has_warned_of_limit: bool,
 }
@@ -88,7 +84,7 @@ impl Reception {
         let Ok(handle) = self.network.join_directly(RECEPTION, inbox).await else { return };
         let own_peer = Peer::new(&self.network.peer_id().to_bytes());
         let signature = sign_peer(&*self.signer, &own_peer);
-        let mut state = ReceptionState { handle, signature, retries: BTreeMap::new(), has_warned_of_limit: false };
+        let mut state = ReceptionState { handle, signature, retries: SortedMap::new(), has_warned_of_limit: false };
         let mut retry = ticker(PAUSE);
         loop {
             tokio::select! {

@@ -1,10 +1,7 @@
 //! The work on teams that can wait a moment: copying rosters to the history, and giving the account what members have said and
 //! which keys were retired.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-};
+use std::{collections::BTreeSet, sync::Arc};
 
 use distchat_crdt::{
     AuthorId, Message, RoomId, Verifier,
@@ -23,11 +20,12 @@ use crate::{
     node::{account_file::AccountFile, wiring::Wiring},
     room::Retirements,
     store::Store,
+    util::sorted_map::SortedMap,
 };
 
 pub(super) struct Bookkeeper {
     /// The entries that the history has.
-    copied: Mutex<BTreeMap<TeamId, BTreeSet<EntryId>>>,
+    copied: Mutex<SortedMap<TeamId, BTreeSet<EntryId>>>,
     links: Arc<Links>,
     tips: Arc<TipReader>,
     account: Arc<AccountFile>,

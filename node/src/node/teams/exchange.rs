@@ -6,7 +6,7 @@
 //! A *session* is one stretch of being connected to a peer, known by the time at which it began. A peer is *inside* once
 //! it has been let into the team's rooms.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 
 use distchat_crdt::{
     AuthorId, Signature, Verifier,
@@ -33,7 +33,7 @@ use crate::{
     },
     node::{account_file::AccountFile, private::relays::RosterMail, services::Services, wiring::Wiring},
     room::OwnPeers,
-    util::time::now_ms,
+    util::{sorted_map::SortedMap, time::now_ms},
 };
 
 /// How many greetings of peers are worked on at once.
@@ -119,7 +119,7 @@ impl Exchange {
             let sessions = clearances.connected_since();
             let account = self.account.read();
             // A peer has a session as soon as it is connected, and is ready once the network lists it.
-            let mut ready_sessions = BTreeMap::new();
+            let mut ready_sessions = SortedMap::new();
             for (peer, _) in peers.borrow_and_update().iter() {
                 if let Some(session) = sessions.get(peer) {
                     ready_sessions.insert(*peer, *session);

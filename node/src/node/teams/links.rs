@@ -26,6 +26,7 @@ use crate::{
         TeamStanding,
         greeting::{Greeting, Unaware},
     },
+    util::sorted_map::SortedMap,
 };
 
 /// The pause after a failed greeting doubles from the first to the longest.
@@ -88,13 +89,13 @@ impl PeerLink {
 
 #[derive(Default)]
 struct LinkTable {
-    links: BTreeMap<LinkId, PeerLink>,
+    links: SortedMap<LinkId, PeerLink>,
     /// The last heads that any member is known to have got.
-    delivered: BTreeMap<TeamId, BTreeSet<EntryId>>,
+    delivered: SortedMap<TeamId, BTreeSet<EntryId>>,
     /// The members who have had nothing to add to the roster, at some time in this run.
-    witnesses: BTreeMap<TeamId, BTreeSet<AuthorId>>,
+    witnesses: SortedMap<TeamId, BTreeSet<AuthorId>>,
     /// Each member's report of who has not heard of the last removal, until the account has it.
-    reports: BTreeMap<TeamId, BTreeMap<AuthorId, Unaware>>,
+    reports: SortedMap<TeamId, BTreeMap<AuthorId, Unaware>>,
 }
 
 #[derive(Default)]
@@ -110,7 +111,7 @@ impl Links {
     pub(super) fn begin_due(
         &self,
         account: &Account,
-        sessions: &BTreeMap<PeerId, Instant>,
+        sessions: &SortedMap<PeerId, Instant>,
     ) -> (Vec<(LinkId, Option<AuthorId>)>, Option<Instant>) {
         let mut state = self.state();
         state.links.retain(|(team, peer), link| {

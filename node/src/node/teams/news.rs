@@ -1,10 +1,6 @@
 //! The task that tells users what has changed in their teams, and does the bookkeeping that can wait a moment.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-    time::Duration,
-};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use distchat_crdt::{AuthorId, RoomName, Topic, team::Role};
 use tokio::{sync::Notify, time::sleep};
@@ -23,7 +19,7 @@ use crate::{
     },
     node::{account::Upkeep, account_file::AccountFile, observer::Observer, services::Services, wiring::Wiring},
     room::RoomContext,
-    util::time::now_ms,
+    util::{sorted_map::SortedMap, time::now_ms},
 };
 
 /// The pause between two rounds, and after one that has failed.
@@ -73,7 +69,7 @@ impl News {
     /// `reported` is the account as users were last told of it.
     async fn run(self: Arc<Self>, mut reported: Arc<Account>) {
         let mut changes = self.account.changes();
-        let mut online = BTreeMap::new();
+        let mut online = SortedMap::new();
         for team in reported.teams.iter() {
             if team.standing(reported.me) == TeamStanding::Behind {
                 self.warn_if_unusable(team);
@@ -128,7 +124,7 @@ impl News {
     }
 
     /// Makes front ends read the teams of these unlisted rooms again, each once.
-    fn report_changed_people(&self, rooms: &BTreeMap<Topic, ()>) {
+    fn report_changed_people(&self, rooms: &SortedMap<Topic, ()>) {
         let account = self.account.read();
         for team in account.teams.iter() {
             if account.unlisted_rooms(team.id()).any(|entry| rooms.contains_key(&entry.topic())) {

@@ -2,7 +2,7 @@
 //!
 //! The invariant: an unlisted room gives way in a clash of titles, so all members see a listed room under the same one.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use distchat_crdt::{AuthorId, RoomName, Timestamp, clock::FUTURE_LIMIT_MS};
 
@@ -13,6 +13,7 @@ use crate::{
         team::{PrivateTeamRoom, titles::letters},
     },
     store::{Store, StoreError, teams::UnlistedFacts},
+    util::sorted_map::SortedMap,
 };
 
 /// How many people the title of a group message names.
@@ -128,7 +129,7 @@ fn former_name(former: &Person, report: &Report<'_>) -> String {
 }
 
 /// Gives each room a title that reads like no other one, and like none of the names of the `listed` rooms.
-pub(super) fn titles(rooms: &[UnlistedRoom], listed: &[String]) -> BTreeMap<RoomName, String> {
+pub(super) fn titles(rooms: &[UnlistedRoom], listed: &[String]) -> SortedMap<RoomName, String> {
     let listed: BTreeSet<String> = listed.iter().map(|name| reading(name)).collect();
     let mut taken = listed.clone();
     // Whoever types the title that they see must not get to another room.
@@ -136,7 +137,7 @@ pub(super) fn titles(rooms: &[UnlistedRoom], listed: &[String]) -> BTreeMap<Room
     let mut in_turn: Vec<&UnlistedRoom> = rooms.iter().collect();
     in_turn.sort_by_key(|room| room.described.is_left);
 
-    let mut titles = BTreeMap::new();
+    let mut titles = SortedMap::new();
     let mut creators_by_title = BTreeSet::new();
     for room in in_turn {
         let wanted = &room.wanted_title;

@@ -17,6 +17,7 @@ use crate::{
         rooms::Earlier,
     },
     store::{RoomNo, Store, StoreError},
+    util::sorted_map::SortedMap,
 };
 
 /// How many messages of cuts are read in a successor. It may have the cuts of more than one earlier room.
@@ -38,9 +39,9 @@ struct Ancestry {
 /// The cuts and names that were posted in the successors of a lineage, by each successor's topic.
 #[derive(Default)]
 pub(in crate::room) struct Cuts {
-    messages: BTreeMap<Topic, Vec<Message>>,
+    messages: SortedMap<Topic, Vec<Message>>,
     /// When each author *followed* the move: first wrote their name in the successor, or else in a later room.
-    followed: BTreeMap<Topic, BTreeMap<AuthorId, Timestamp>>,
+    followed: SortedMap<Topic, BTreeMap<AuthorId, Timestamp>>,
 }
 
 impl Cuts {

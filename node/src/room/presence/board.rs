@@ -13,6 +13,7 @@ use libp2p::PeerId;
 use tokio::time::Instant;
 
 use crate::net::presence::wire::{Activity, Guest, MAX_SIGNS, Sign};
+use crate::util::sorted_map::SortedMap;
 
 /// How long somebody counts as typing, and a guest as online, after a front end has reported that.
 const OWN_TYPING_LEASE: Duration = Duration::from_secs(6);
@@ -71,7 +72,7 @@ pub(super) enum Report {
 #[derive(Debug, Default)]
 pub(super) struct Board {
     own: BTreeMap<AuthorId, LocalAuthor>,
-    heard: BTreeMap<PeerId, BTreeMap<AuthorId, Lease>>,
+    heard: SortedMap<PeerId, BTreeMap<AuthorId, Lease>>,
     /// The peers that have had all own signs, and when all are sent again.
     told: BTreeSet<PeerId>,
     repeat: Option<Instant>,

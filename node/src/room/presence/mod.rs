@@ -10,7 +10,7 @@ mod board;
 mod tests;
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeSet,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
@@ -26,6 +26,7 @@ use super::{Room, RoomContext, Slot};
 use crate::{
     model::{error::RoomError, event::RoomState, guest::GuestId, presence::Typist, private::Standing, update::Update},
     net::presence::{ReceivedSigns, wire::Guest},
+    util::sorted_map::SortedMap,
 };
 
 /// The shortest time between two rounds, in which changes gather, and the longest while there is a board.
@@ -39,7 +40,7 @@ const MAX_TYPISTS: usize = 64;
 
 #[derive(Default)]
 pub(crate) struct Presence {
-    rooms: Mutex<BTreeMap<RoomId, ActiveRoom>>,
+    rooms: Mutex<SortedMap<RoomId, ActiveRoom>>,
     changed: Notify,
 }
 
@@ -54,7 +55,7 @@ struct ActiveRoom {
 
 impl Presence {
     /// Leases end by themselves, so a poisoned lock is used all the same.
-    fn rooms(&self) -> MutexGuard<'_, BTreeMap<RoomId, ActiveRoom>> {
+    fn rooms(&self) -> MutexGuard<'_, SortedMap<RoomId, ActiveRoom>> {
         self.rooms.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

@@ -28,7 +28,7 @@ mod status;
 mod tickets;
 mod trace;
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 
 use distchat_crdt::{
     Fingerprint,
@@ -54,6 +54,7 @@ use super::{
     slot::{GreetPartner, RoomMailbox, Slot},
 };
 use crate::store::Frontier;
+use crate::util::sorted_map::SortedMap;
 
 /// How many waiting inputs or posts are handled in one go, before users and peers hear of the results.
 const BATCH: usize = 256;
@@ -80,7 +81,7 @@ pub(super) struct RoomTask {
     /// Messages that are being read from the disk for peers.
     reads: FuturesUnordered<BoxFuture<'static, Input>>,
     /// The fingerprint at which each peer was last found to hold the same messages.
-    synced: BTreeMap<Peer, Fingerprint>,
+    synced: SortedMap<Peer, Fingerprint>,
 
     // Housekeeping, which a first reading can skip.
     /// The newest message that users have been shown. One that arrives now and sorts before it is marked as late.

@@ -2,7 +2,6 @@
 
 use std::{
     any::{Any, TypeId},
-    collections::BTreeMap,
     sync::{Mutex, MutexGuard, PoisonError},
 };
 
@@ -14,6 +13,7 @@ use crate::store::{
     query::IS_LINE,
     rows::{at, read_key},
 };
+use crate::util::sorted_map::SortedMap;
 
 /// Answers are added and cleared only by jobs of the period's driver, which run one at a time. So no answer outlives a
 /// change.
@@ -23,7 +23,7 @@ pub(in crate::store) struct Cache(Mutex<CachedAnswers>);
 #[derive(Default)]
 pub(in crate::store) struct CachedAnswers {
     /// Each closure in the source has a type of its own, so that type identifies the query.
-    pub(super) answers: BTreeMap<TypeId, Box<dyn Any + Send>>,
+    pub(super) answers: SortedMap<TypeId, Box<dyn Any + Send>>,
     /// Why the history could not be opened for the last job, which was therefore dropped.
     pub(in crate::store) failure: Option<StoreError>,
 }

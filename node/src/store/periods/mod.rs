@@ -11,7 +11,6 @@ mod pool;
 mod tests;
 
 use std::{
-    collections::BTreeMap,
     fs, io,
     path::{Path, PathBuf},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
@@ -29,6 +28,7 @@ use super::{
     Closed, QUEUE, QUEUE_KIB, RoomNo, SharedStore, Store, StoreError, disk::Disk, repair::file_watch::FileWatch, search,
 };
 use crate::util::durable;
+use crate::util::sorted_map::SortedMap;
 
 pub(crate) const PERIODS: &str = "periods";
 /// The number of the one room in the history of a period.
@@ -81,7 +81,7 @@ enum PeriodSlot {
     Ended,
 }
 
-type PeriodSlots = BTreeMap<PeriodId, Arc<tokio::sync::Mutex<PeriodSlot>>>;
+type PeriodSlots = SortedMap<PeriodId, Arc<tokio::sync::Mutex<PeriodSlot>>>;
 
 /// The histories of a profile's periods. Each has a [`driver`], and no thread of its own.
 pub(crate) struct PeriodStores {
@@ -114,7 +114,7 @@ impl PeriodStores {
 
     /// Returns all periods, the one that expires first at the start.
     pub(crate) fn ids(&self) -> Vec<PeriodId> {
-        self.known().iter().flat_map(BTreeMap::keys).copied().collect()
+        self.known().iter().flat_map(SortedMap::keys).copied().collect()
     }
 
     /// Returns the history of a period, if there is one.

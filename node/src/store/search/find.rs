@@ -4,8 +4,6 @@
 //! occurs among the newest lines. So a search begins by *scanning*: it asks the index without the prefix, and checks the
 //! lines itself. Once too few of them match, it leaves the prefix to the index.
 
-use std::collections::BTreeMap;
-
 use super::{
     history::{History, StoredHit},
     index::{Index, IndexEntry},
@@ -14,6 +12,7 @@ use super::{
     work::IndexError,
 };
 use crate::store::RoomNo;
+use crate::util::sorted_map::SortedMap;
 
 /// How many entries are looked up in the history at once.
 const ENTRIES_PER_ROUND: usize = if cfg!(test) { 3 } else { 256 };
@@ -32,7 +31,7 @@ pub(super) fn find(
 ) -> Result<Vec<StoredHit>, IndexError> {
     let Some(filters) = filters(history, question)? else { return Ok(Vec::new()) };
     let mut hits = Vec::new();
-    let mut unreadable = BTreeMap::<RoomNo, usize>::new();
+    let mut unreadable = SortedMap::<RoomNo, usize>::new();
     let mut is_scanning = question.has_prefix();
     let mut scanned = 0;
     let (first, last) = question.places;

@@ -3,11 +3,7 @@
 //! The invariant: damage in one room concerns that room alone. It is recorded, so that the room is repaired, and what
 //! cannot be read is left out.
 
-use std::{
-    borrow::Cow,
-    collections::{BTreeMap, BTreeSet},
-    path::PathBuf,
-};
+use std::{borrow::Cow, collections::BTreeSet, path::PathBuf};
 
 use distchat_crdt::{
     AuthorId, Content, KEY_LEN, Key, RoomName, Timestamp,
@@ -36,6 +32,7 @@ use crate::store::{
     revisions,
     rows::{RoomReader, at, collect},
 };
+use crate::util::sorted_map::SortedMap;
 use crate::util::time::now_ms;
 
 /// How many bytes of a stored name are compared with the one in a query.
@@ -144,7 +141,7 @@ impl History {
     }
 
     /// Returns all rooms by their numbers. A name that cannot be read is empty.
-    pub(super) fn rooms(&self) -> Result<BTreeMap<RoomNo, String>, StoreError> {
+    pub(super) fn rooms(&self) -> Result<SortedMap<RoomNo, String>, StoreError> {
         self.read(|conn| {
             collect(conn, "SELECT no, name FROM room", [], |row| {
                 let name = row.get_ref(1)?.as_str().unwrap_or_default();

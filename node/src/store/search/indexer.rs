@@ -4,7 +4,7 @@
 //! missing, in short *steps*. It ends when index and history have the same *tally* of messages: see [`super::work`].
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeSet,
     path::PathBuf,
     sync::Arc,
     time::{Duration, Instant},
@@ -23,6 +23,7 @@ use super::{
 use crate::{
     model::error::SearchError,
     store::{RoomNo, StoreError},
+    util::sorted_map::SortedMap,
 };
 
 /// How many messages are collected before they are taken in unasked. A transaction writes over 20 KB, even for one.
@@ -44,7 +45,7 @@ pub(super) struct Indexer {
     /// `None` before the start and after a failure. Comparing tallies finds whatever was lost with it.
     builder: Option<IndexBuilder>,
     /// Messages that the indexer was told of and has not taken in.
-    waiting: BTreeMap<RoomNo, BTreeSet<Key>>,
+    waiting: SortedMap<RoomNo, BTreeSet<Key>>,
     /// Since when the waiting messages should be taken in: they fill a batch, or one is a revision, which must erase words.
     ready_since: Option<Instant>,
     /// When there was last nothing to catch up with.
@@ -65,7 +66,7 @@ impl Indexer {
             marks,
             pace,
             builder: None,
-            waiting: BTreeMap::new(),
+            waiting: SortedMap::new(),
             ready_since: None,
             behind_since: Instant::now(),
             last_step_end: Instant::now(),

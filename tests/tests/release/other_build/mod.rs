@@ -1,27 +1,17 @@
 //! This build beside another one, which `DISTCHAT_OTHER_BIN` names: a release, or the Windows build under Wine.
 
 #[cfg(target_os = "linux")]
-mod apart;
-#[cfg(target_os = "linux")]
-mod gap;
-#[cfg(target_os = "linux")]
-mod joining;
-#[cfg(target_os = "linux")]
 mod scripts;
-#[cfg(target_os = "linux")]
-mod unlisted;
 
 use distchat_tests::{
     Lan, Launch, Machine, PATIENCE,
     converge::{converged, reported},
+    helpers::{
+        release::{has_command, is_release, other, succeeds},
+        screen::{SIZE, enter, sit, stop, wait_company, wait_gone, wait_room},
+    },
     is_room, skip,
 };
-
-use crate::tui::{SIZE, enter, sit, stop, wait_company, wait_gone, wait_room};
-
-fn other(launch: Launch) -> Launch {
-    launch.program(std::env::var_os("DISTCHAT_OTHER_BIN").expect("DISTCHAT_OTHER_BIN names a program"))
-}
 
 /// Returns a LAN whose host 1 is for the other build.
 fn lan() -> Option<Lan> {
@@ -31,25 +21,9 @@ fn lan() -> Option<Lan> {
     Some(lan)
 }
 
-fn has_command(launch: &Launch, command: &str) -> bool {
-    launch.clone().plain().options(["help", command]).run(b"").code == Some(0)
-}
-
-#[cfg(target_os = "linux")]
-fn is_release(launch: &Launch, version: &str) -> bool {
-    succeeds(launch.clone().plain(), &["--version"]) == format!("distchat {version}")
-}
-
 /// Release 0.4 has none.
 fn has_private_rooms(launch: &Launch) -> bool {
     has_command(launch, "private")
-}
-
-#[track_caller]
-fn succeeds(launch: Launch, command: &[&str]) -> String {
-    let finished = launch.options(command).run(b"");
-    assert_eq!(finished.code, Some(0), "{command:?}: {finished:?}");
-    finished.stdout.concat()
 }
 
 #[test]
@@ -80,7 +54,7 @@ fn sees_two_devices_as_one_person() {
     // The room gets its home first. With several devices, one without a home holds strangers back.
     desk.say("before linking");
     bob.wait_text("before linking");
-    crate::devices::link(&launches[0], &launches[1]);
+    distchat_tests::helpers::devices::link(&launches[0], &launches[1]);
     let laptop = launches[1].clone().start();
     for (device, text) in [(&desk, "from the desk"), (&laptop, "from the laptop")] {
         device.say(text);
@@ -98,10 +72,10 @@ fn sees_two_devices_as_one_person() {
 #[test]
 #[ignore = "`.ci/full` runs it with another build"]
 fn device_agrees_with_one_of_this_build() {
-    use crate::{
-        devices::{link, wait_open, wait_standing},
-        files::eventually,
-        private::{greet, removal::invitation, team},
+    use distchat_tests::helpers::{
+        devices::{link, wait_standing},
+        private::{create_private_team, invitation},
+        wait::{eventually, greet, wait_open},
     };
 
     let Some(lan) = lan() else { return };
@@ -118,7 +92,7 @@ fn device_agrees_with_one_of_this_build() {
         }
         let [this, other] = [this, other].map(Launch::start);
         let [eve, fay] = ["eve", "fay"].map(|who| lan.host(0).chat(&format!("{who}-{name}")).nick(who).start());
-        team(&[&this, &eve, &fay]);
+        create_private_team(&[&this, &eve, &fay]);
         wait_open(&other, "p/team");
         other.send("/join p/team");
         greet(&[&this, &eve, &fay]);
@@ -184,8 +158,10 @@ fn starts_at_login() {
 
     // This runs what Windows runs at login.
     wine(&["wineboot"]);
-    crate::files::eventually("the page is served", || service("status")["url"] == "http://127.0.0.1:7002/");
-    assert_eq!(lan.on(1, || crate::web::request("127.0.0.1:7002", "GET /", &[]).0), 200);
+    distchat_tests::helpers::wait::eventually("the page is served", || {
+        service("status")["url"] == "http://127.0.0.1:7002/"
+    });
+    assert_eq!(lan.on(1, || distchat_tests::helpers::page::request("127.0.0.1:7002", "GET /", &[]).0), 200);
     succeeds(lan.host(0).chat("ann"), &["send", "general", "--wait", "1", "good morning"]);
 
     let removed = service("remove");
@@ -336,10 +312,10 @@ fn typing_disturbs_neither_its_node_nor_its_peers() {
 #[test]
 #[ignore = "`.ci/full` runs it with a release"]
 fn shares_a_team_whichever_build_owns_it() {
-    use crate::{
-        private::room_of,
+    use distchat_tests::helpers::{
+        disk::is_on_disk,
         team::{GENERAL, create_team},
-        years::is_on_disk,
+        wait::room_of,
     };
 
     for other_is_owner in [true, false] {
@@ -366,7 +342,7 @@ fn shares_a_team_whichever_build_owns_it() {
             owner.ask(&format!("/team hide {GENERAL} --id {id}"), "team_changed");
             owner.say("tidied up");
             member.wait_text("tidied up");
-            crate::private::wait_complete(member);
+            distchat_tests::helpers::wait::wait_complete(member);
         }
         assert!(!is_on_disk(eve.launch(), "swordfish"));
     }
@@ -404,9 +380,10 @@ fn is_just_before_teams(launch: &Launch) -> bool {
 #[test]
 #[ignore = "`.ci/full` runs it with a release"]
 fn release_without_teams_gets_nothing_of_one_by_invitation_export_or_link() {
-    use crate::{
+    use distchat_tests::helpers::{
+        command::attempt,
+        disk::is_on_disk,
         team::{GENERAL, create_team, invite},
-        years::{attempt, is_on_disk},
     };
 
     let Some(lan) = lan() else { return };
@@ -424,13 +401,13 @@ fn release_without_teams_gets_nothing_of_one_by_invitation_export_or_link() {
         assert!(matches!(finished.code, Some(1..=9)) && !is_on_disk(&bob, "swordfish"), "{finished:?}");
     }
 
-    crate::devices::link(ann.launch(), &laptop);
+    distchat_tests::helpers::devices::link(ann.launch(), &laptop);
     let laptop = laptop.start();
     ann.ask("/team room acme/dev", "joined");
     ann.say_and_wait("swordfish");
     ann.ask("/private own", "joined");
     ann.say("for both devices");
-    crate::files::eventually("the device follows", || is_on_disk(laptop.launch(), "for both devices"));
+    distchat_tests::helpers::wait::eventually("the device follows", || is_on_disk(laptop.launch(), "for both devices"));
     assert!(!is_on_disk(laptop.launch(), "swordfish"));
 }
 
@@ -450,9 +427,9 @@ fn release_without_teams_attaches_to_a_daemon_with_teams() {
     let lines = released.clone().room("general").start();
     let screen = sit(released.clone().room("general"), SIZE);
     screen.wait_text("1 peer · in sync");
-    crate::team::create_team(&[&bob], "");
+    distchat_tests::helpers::team::create_team(&[&bob], "");
     bob.ask(&format!("/team invite acme {}", daemon.author()), "team_invitation_sent");
-    succeeds(this.clone(), &["accept", &crate::team::invite(&bob)]);
+    succeeds(this.clone(), &["accept", &distchat_tests::helpers::team::invite(&bob)]);
     succeeds(machine.chat("bob"), &["send", "acme/general", "--wait", "1", "lunch is swordfish"]);
 
     succeeds(released.clone(), &["send", "general", "lunch is at noon"]);
@@ -476,12 +453,11 @@ fn release_without_teams_attaches_to_a_daemon_with_teams() {
 fn released_member_stays_in_the_team_and_in_sync() {
     use distchat_tests::Chat;
 
-    use crate::{
-        common::ask_until,
-        files::eventually,
-        private::{author, run},
+    use distchat_tests::helpers::{
+        command::{attempt, author, run},
+        disk::is_on_disk,
         team::{GENERAL, create_team},
-        years::{attempt, is_on_disk},
+        wait::{ask_until, eventually},
     };
 
     fn wait_line(chat: &Chat, room: &str, text: &str) {

@@ -1,8 +1,10 @@
 //! What releases 0.6 and 0.7 gave the scripts of [`crate::release::scripts`]. The tests there show what this build gives.
 
-use distchat_tests::{Launch, Machine};
+use distchat_tests::{
+    Launch, Machine,
+    helpers::release::{is_release, other},
+};
 
-use super::{is_release, other};
 use crate::release::scripts::{ALERT, COMMIT, alerting, emoji_of, revising, searching_history, watching_reactions};
 
 fn released() -> Launch {

@@ -1,6 +1,9 @@
 //! The inbox, notifications, unread marks and search.
 
-use super::*;
+use distchat_tests::{Machine, skip};
+use serde_json::json;
+
+use super::scene;
 
 #[test]
 #[ignore = "slow"]

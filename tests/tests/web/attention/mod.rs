@@ -5,11 +5,7 @@ mod notifications;
 mod people;
 mod threads;
 
-use distchat_tests::{Machine, skip};
-use serde_json::json;
-
-use super::*;
-use crate::private::{author, wait_event};
+use distchat_tests::{Browser, Chat, Machine, helpers::page::Server};
 
 const LAPTOP: (u32, u32) = (1366, 650);
 /// Bob's name. It must stay text wherever it is shown.

@@ -1,6 +1,10 @@
 //! When the page notifies, and when it takes a message for read.
 
-use super::*;
+use distchat_tests::{Browser, Machine, helpers::page::Server, skip};
+use serde_json::json;
+
+use super::{LAPTOP, scene};
+use crate::web::join;
 
 #[test]
 #[ignore = "slow"]

@@ -1,6 +1,16 @@
 //! Inviting, verifying, muting, blocking and removing people.
 
-use super::*;
+use std::io::Read;
+
+use distchat_tests::{
+    Machine,
+    helpers::{command::author, wait::wait_event},
+    skip,
+};
+use serde_json::json;
+
+use super::scene;
+use crate::web::calls;
 
 #[test]
 #[ignore = "slow"]

@@ -1,6 +1,10 @@
 //! Threads, links, the lists of a room, and how a text is shown.
 
-use super::*;
+use distchat_tests::{Browser, Machine, skip};
+use serde_json::json;
+
+use super::scene;
+use crate::web::{calls, file, join};
 
 #[test]
 #[ignore = "slow"]

@@ -1,12 +1,16 @@
 //! A thread in the transcript: the count under its first message, and a row for unread replies that concern the reader.
 
-use distchat_tests::{Browser, Machine, skip};
+use distchat_tests::{
+    Browser, Machine,
+    helpers::{
+        page::{DESKTOP, Server, assert_accessible},
+        socket::ask_socket,
+    },
+    skip,
+};
 use serde_json::json;
 
-use crate::{
-    inbox::ask,
-    web::{DESKTOP, Server, assert_accessible, join},
-};
+use crate::web::join;
 
 #[test]
 #[ignore = "slow"]
@@ -21,12 +25,13 @@ fn thread_is_a_count_and_has_a_row_only_for_unread_mentions() {
     ann.wait_text_in("#people", "bob");
     let say_forty = |word: &str| {
         let texts: Vec<String> = (1..=40).map(|number| format!("{word} {number}")).collect();
-        ask(bob.launch(), "post-texts", json!({"room": "general", "texts": texts}));
+        ask_socket(bob.launch(), "post-texts", json!({"room": "general", "texts": texts}));
     };
     say_forty("earlier");
-    let root = ask(bob.launch(), "say", json!({"room": "general", "text": "<b>plan</b>"}))["message"]["key"].take();
+    let root =
+        ask_socket(bob.launch(), "say", json!({"room": "general", "text": "<b>plan</b>"}))["message"]["key"].take();
     let reply = |text: &str| {
-        ask(bob.launch(), "reply", json!({"room": "general", "to": root, "text": text}));
+        ask_socket(bob.launch(), "reply", json!({"room": "general", "to": root, "text": text}));
     };
 
     reply("answer 1");
@@ -68,6 +73,6 @@ fn thread_is_a_count_and_has_a_row_only_for_unread_mentions() {
     cem.run("fold.tapRow");
     cem.wait_containing("#thread .found", "your turn");
     cem.expect("fold.rows", json!([]));
-    ask(bob.launch(), "delete", json!({"room": "general", "to": root}));
+    ask_socket(bob.launch(), "delete", json!({"room": "general", "to": root}));
     ann.expect("fold.rows", json!([["152 replies to a deleted message", "112 new · bob: @ann look"]]));
 }

@@ -2,11 +2,15 @@
 
 use std::net::TcpListener;
 
-use distchat_tests::{Browser, Machine, skip};
+use distchat_tests::{
+    Browser, Machine,
+    helpers::{
+        command::{author, run, texts},
+        page::{DESKTOP, Server, assert_accessible},
+    },
+    skip,
+};
 use serde_json::json;
-
-use crate::private::{author, run, texts};
-use crate::web::{DESKTOP, Server, assert_accessible};
 
 const CODE_FIELD: &str = "Code from your other computer";
 

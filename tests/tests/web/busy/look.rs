@@ -1,9 +1,9 @@
 //! What the page marks, and what stays unread under a cover.
 
-use distchat_tests::{Browser, Machine, skip};
+use distchat_tests::{Browser, Machine, helpers::page::Server, skip};
 use serde_json::json;
 
-use crate::web::{GIF, Server, file};
+use crate::web::{GIF, file};
 
 #[test]
 #[ignore = "slow"]

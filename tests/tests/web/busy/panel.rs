@@ -2,20 +2,24 @@
 
 use std::ops::RangeInclusive;
 
-use distchat_tests::{Browser, Chat, Machine, skip};
+use distchat_tests::{
+    Browser, Chat, Machine,
+    helpers::{
+        page::{DESKTOP, Server},
+        socket::ask_socket,
+    },
+    skip,
+};
 use serde_json::{Value, json};
 
-use crate::{
-    inbox::ask,
-    web::{DESKTOP, Server, join},
-};
+use crate::web::join;
 
 /// Only reply 21 has the word "needle".
 fn post_replies(chat: &Chat, root: &Value, numbers: RangeInclusive<u32>) {
     for number in numbers {
         let word = if number == 21 { "needle" } else { "point" };
         let text = format!("{word} {number}");
-        ask(chat.launch(), "reply", json!({"room": "general", "to": root, "text": text}));
+        ask_socket(chat.launch(), "reply", json!({"room": "general", "to": root, "text": text}));
     }
 }
 
@@ -30,7 +34,7 @@ fn long_thread_has_one_card_and_is_read_found_and_edited_in_the_panel() {
     let bob = machine.chat("bob").room("general").start();
     let mut ann = Browser::open(&machine, &server.url, DESKTOP);
     ann.wait_containing("#people", "bob");
-    let posted = ask(server.process.launch(), "say", json!({"room": "general", "text": "<b>agenda</b>"}));
+    let posted = ask_socket(server.process.launch(), "say", json!({"room": "general", "text": "<b>agenda</b>"}));
     let root = &posted["message"]["key"];
     ann.wait_line("agenda");
     bob.wait_text("<b>agenda</b>");
@@ -39,10 +43,10 @@ fn long_thread_has_one_card_and_is_read_found_and_edited_in_the_panel() {
 
     bob.say_and_wait("@ann look");
     post_replies(&bob, root, 1..=39);
-    let last = ask(bob.launch(), "reply", json!({"room": "general", "to": root, "text": "point 40"}));
+    let last = ask_socket(bob.launch(), "reply", json!({"room": "general", "to": root, "text": "point 40"}));
     ann.run("panel.filterTwoCards");
     ann.run("panel.readThreadOnce");
-    ask(server.process.launch(), "reply-unread", json!({"room": "general", "key": last["message"]["key"]}));
+    ask_socket(server.process.launch(), "reply-unread", json!({"room": "general", "key": last["message"]["key"]}));
     ann.wait_visible("#inbox-count");
     post_replies(&bob, root, 41..=41);
     ann.run("panel.keepMarkFromElsewhere");

@@ -1,9 +1,13 @@
 //! A message's controls, several reactions, pasted documents, and links to rooms.
 
-use distchat_tests::{Browser, Machine, skip};
+use distchat_tests::{
+    Browser, Machine,
+    helpers::page::{DESKTOP, Server, assert_accessible},
+    skip,
+};
 use serde_json::json;
 
-use crate::web::{DESKTOP, Server, assert_accessible, join};
+use crate::web::join;
 
 const DOCUMENT: &str = r#"<style>p { color: red }</style><script>alert(1)</script>
     <p>See <a href="https://example.org/q 3">the plan</a>, &lt;b&gt;now&lt;/b&gt;
@@ -12,7 +16,6 @@ const DOCUMENT: &str = r#"<style>p { color: red }</style><script>alert(1)</scrip
     <table><tr><th></th><th>Place</th><th>Cost</th></tr>
     <tr><td rowspan="2">May</td><td>東京</td><td>12</td></tr>
     <tr><td><a href="https://example.org/oslo">Oslo</a><br>west</td><td>7</td></tr></table>"#;
-
 const DOCUMENT_AS_TEXT: &str = "See the plan (https://example.org/q%203), <b>now</b> or never
 3. pack
   - tent

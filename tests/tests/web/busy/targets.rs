@@ -1,8 +1,10 @@
 //! Where what is typed on the page goes: which message, which thread, and under which name.
 
-use distchat_tests::{Browser, Chat, Machine, PATIENCE, is_message, skip};
-
-use crate::web::{DESKTOP, Server};
+use distchat_tests::{
+    Browser, Chat, Machine, PATIENCE,
+    helpers::page::{DESKTOP, Server},
+    is_message, skip,
+};
 
 fn scene(machine: &Machine) -> (Server, Chat, Browser) {
     let server = Server::on_loopback(machine.chat("ann"));

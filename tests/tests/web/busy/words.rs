@@ -1,13 +1,15 @@
 //! A day's work shows no key, prefix or command.
 
-use distchat_tests::{Browser, Machine, skip};
-use serde_json::json;
-
-use crate::{
-    private::author,
-    team::{create_team, invite},
-    web::{DESKTOP, Server},
+use distchat_tests::{
+    Browser, Machine,
+    helpers::{
+        command::author,
+        page::{DESKTOP, Server},
+        team::{create_team, invite},
+    },
+    skip,
 };
+use serde_json::json;
 
 #[test]
 #[ignore = "slow"]

@@ -1,11 +1,15 @@
 //! Starting at login, upgrading and quitting, from the page.
 
-use std::os::unix::fs::PermissionsExt;
+use std::{fs, os::unix::fs::PermissionsExt};
 
-use distchat_tests::{Machine, skip};
+use distchat_tests::{
+    Browser, Machine,
+    helpers::page::{DESKTOP, Server, assert_accessible},
+    skip,
+};
 use serde_json::json;
 
-use super::*;
+use super::{address_of, file, join};
 
 #[test]
 #[ignore = "slow"]

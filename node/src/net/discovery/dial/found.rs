@@ -5,7 +5,7 @@
 
 use std::{
     cmp::Reverse,
-    collections::{BTreeMap, BTreeSet, VecDeque},
+    collections::{BTreeSet, VecDeque},
     net::IpAddr,
     time::{Duration, Instant},
 };
@@ -18,6 +18,7 @@ use super::{
     penalty::{HostRank, Penalties},
 };
 use crate::net::address::{ip, tcp};
+use crate::util::sorted_map::SortedMap;
 
 /// How many found peers are remembered, and how many unconnected ones on one host.
 pub(super) const MAX_KNOWN: usize = 256;
@@ -56,10 +57,10 @@ pub(super) const FORGET_AFTER: Duration = Duration::from_secs(10 * 60);
 #[derive(Debug)]
 pub(super) struct FoundPeers {
     me: PeerId,
-    peers: BTreeMap<PeerId, FoundPeer>,
+    peers: SortedMap<PeerId, FoundPeer>,
     penalties: Penalties,
     /// The hosts with a dial to an unsure address in progress, and the peer that was announced there.
-    unsure: BTreeMap<IpAddr, PeerId>,
+    unsure: SortedMap<IpAddr, PeerId>,
     /// The end of the rest: see [`REST_FACTOR`].
     rest_until: Option<Instant>,
     /// How many peers had no space since [`Self::take_dropped`].
@@ -122,9 +123,9 @@ impl FoundPeers {
     pub(super) fn new(me: PeerId) -> Self {
         Self {
             me,
-            peers: BTreeMap::new(),
+            peers: SortedMap::new(),
             penalties: Penalties::default(),
-            unsure: BTreeMap::new(),
+            unsure: SortedMap::new(),
             rest_until: None,
             dropped: 0,
         }
@@ -384,7 +385,7 @@ impl FoundPeers {
     /// Peers that are connected or being dialled stay, and so do those announced by this machine. Of the others, the one
     /// with the highest [`EvictionRank`] is forgotten. If the new peer's host has too many, that must be one of them.
     fn make_space(&mut self, source: AnnouncedBy, address: &Multiaddr, connected: &BTreeSet<PeerId>) -> bool {
-        let mut on_host: BTreeMap<IpAddr, usize> = BTreeMap::new();
+        let mut on_host: SortedMap<IpAddr, usize> = SortedMap::new();
         let idle = || self.peers.iter().filter(|(peer, found)| found.is_idle(peer, connected));
         for host in idle().filter_map(|(_, found)| found.announced_host()) {
             *on_host.entry(host).or_default() += 1;

@@ -23,7 +23,7 @@ mod penalty;
 mod wanted;
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeSet,
     time::{Duration, Instant},
 };
 
@@ -36,6 +36,7 @@ use crate::net::{
     address::{Dialable, dialable, dialable_or_named},
     error::ConnectError,
 };
+use crate::util::sorted_map::SortedMap;
 
 pub(crate) use wanted::{MAX_WANTED, Reason};
 
@@ -87,7 +88,7 @@ pub(crate) enum Failure {
     Unneeded,
 }
 
-/// The state of the dialling policy. It uses `BTreeMap`s, so that the same events lead to the same dials.
+/// The state of the dialling policy. Its maps are sorted, so that the same events lead to the same dials.
 #[derive(Debug)]
 pub(crate) struct Dialer {
     me: PeerId,
@@ -98,7 +99,7 @@ pub(crate) struct Dialer {
     dialled: BTreeSet<PeerId>,
     rotate_at: Option<Instant>,
     /// Until when each refused peer is not dialled.
-    refused: BTreeMap<PeerId, Instant>,
+    refused: SortedMap<PeerId, Instant>,
     in_flight: usize,
     /// Whether the run directory has been read before.
     has_listing: bool,
@@ -122,7 +123,7 @@ impl Dialer {
             connected: BTreeSet::new(),
             dialled: BTreeSet::new(),
             rotate_at: None,
-            refused: BTreeMap::new(),
+            refused: SortedMap::new(),
             in_flight: 0,
             has_listing: false,
             random: StdRng::seed_from_u64(seed),

@@ -9,7 +9,6 @@
 
 use std::{
     cmp::Reverse,
-    collections::BTreeMap,
     net::IpAddr,
     time::{Duration, Instant},
 };
@@ -19,6 +18,7 @@ use rand::rngs::StdRng;
 
 use super::jittered;
 use crate::net::address::ip;
+use crate::util::sorted_map::SortedMap;
 
 /// The first and the longest pause. Each failure doubles it.
 const FIRST_PAUSE: Duration = Duration::from_secs(1);
@@ -35,8 +35,8 @@ const MAX_ENTRIES: usize = 1024;
 /// The failures by port and by host.
 #[derive(Debug, Default)]
 pub(super) struct Penalties {
-    ports: BTreeMap<Multiaddr, Penalty>,
-    hosts: BTreeMap<IpAddr, Penalty>,
+    ports: SortedMap<Multiaddr, Penalty>,
+    hosts: SortedMap<IpAddr, Penalty>,
 }
 
 #[derive(Debug)]
@@ -103,7 +103,7 @@ impl Penalties {
     }
 }
 
-fn get_or_add<K: Ord + Clone>(penalties: &mut BTreeMap<K, Penalty>, now: Instant, key: K) -> &mut Penalty {
+fn get_or_add<K: Ord + Clone>(penalties: &mut SortedMap<K, Penalty>, now: Instant, key: K) -> &mut Penalty {
     if penalties.len() >= MAX_ENTRIES && !penalties.contains_key(&key) {
         // Forget the address with the fewest failures, because those with the longest pauses matter most.
         let least =
@@ -116,7 +116,7 @@ fn get_or_add<K: Ord + Clone>(penalties: &mut BTreeMap<K, Penalty>, now: Instant
 }
 
 fn note_failure<K: Ord + Clone>(
-    penalties: &mut BTreeMap<K, Penalty>,
+    penalties: &mut SortedMap<K, Penalty>,
     now: Instant,
     key: K,
     failures_to_pause: u32,

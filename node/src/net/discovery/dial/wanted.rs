@@ -1,7 +1,7 @@
 //! The addresses to which the user wants a connection.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeSet,
     time::{Duration, Instant},
 };
 
@@ -10,6 +10,7 @@ use rand::rngs::StdRng;
 
 use super::{Dial, Failure, Target, jittered};
 use crate::net::error::ConnectError;
+use crate::util::sorted_map::SortedMap;
 
 /// How many addresses the user can give.
 pub(crate) const MAX_WANTED: usize = 64;
@@ -46,7 +47,7 @@ impl Reason {
 
 /// All wanted addresses. The keys are *bare*: they have no peer id.
 #[derive(Debug, Default)]
-pub(super) struct WantedPeers(BTreeMap<Multiaddr, WantedAddress>);
+pub(super) struct WantedPeers(SortedMap<Multiaddr, WantedAddress>);
 
 #[derive(Debug)]
 struct WantedAddress {

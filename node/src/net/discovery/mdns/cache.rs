@@ -6,13 +6,14 @@
 //! little.
 
 use std::{
-    collections::{BTreeMap, VecDeque},
+    collections::VecDeque,
     net::IpAddr,
     time::{Duration, Instant},
 };
 
 use libp2p::{Multiaddr, PeerId, multiaddr::Protocol};
 
+use crate::util::sorted_map::SortedMap;
 use crate::util::token_bucket::{Rate, TokenBucket};
 
 /// How many hosts are remembered. This is more than there can be connections.
@@ -32,7 +33,7 @@ const REPORT_RATE: Rate = Rate { burst: 256, per_second: 64 };
 /// Everything that hosts have announced.
 #[derive(Debug)]
 pub(super) struct AnnouncementCache {
-    hosts: BTreeMap<IpAddr, Host>,
+    hosts: SortedMap<IpAddr, Host>,
     /// The hosts with results to report, in the order of their turns.
     turns: VecDeque<IpAddr>,
     packets: TokenBucket,
@@ -58,7 +59,7 @@ struct CachedRecord {
 impl AnnouncementCache {
     pub(super) fn new(now: Instant) -> Self {
         Self {
-            hosts: BTreeMap::new(),
+            hosts: SortedMap::new(),
             turns: VecDeque::new(),
             packets: TokenBucket::full(TOTAL_PACKET_RATE, now),
             reports: TokenBucket::full(REPORT_RATE, now),

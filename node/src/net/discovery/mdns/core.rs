@@ -7,11 +7,7 @@
 //!
 //! A [`Link`] is here an address of a network interface, with one way to send from it.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    net::IpAddr,
-    time::Instant,
-};
+use std::{collections::BTreeSet, net::IpAddr, time::Instant};
 
 use libp2p::{Multiaddr, PeerId};
 use rand::{RngExt, SeedableRng, distr::Alphanumeric, rngs::StdRng};
@@ -23,6 +19,7 @@ use super::{
     wire::{self, Packet},
 };
 use crate::net::address::{ip, tcp};
+use crate::util::sorted_map::SortedMap;
 
 /// The length of the random name that connects the records of a node's answer. It reveals nothing about the node.
 const NAME_LEN: usize = 32;
@@ -41,7 +38,7 @@ pub(super) enum Output {
 pub(super) struct Core {
     me: PeerId,
     name: String,
-    links: BTreeMap<Link, LinkState>,
+    links: SortedMap<Link, LinkState>,
     listening: Vec<Multiaddr>,
     connected: BTreeSet<PeerId>,
     cache: AnnouncementCache,
@@ -70,7 +67,7 @@ impl Core {
         Self {
             me,
             name: name.collect(),
-            links: BTreeMap::new(),
+            links: SortedMap::new(),
             listening: Vec::new(),
             connected: BTreeSet::new(),
             cache: AnnouncementCache::new(now),

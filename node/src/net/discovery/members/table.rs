@@ -17,6 +17,7 @@ use super::{
     wire::{MAX_ADDRESSES, MAX_ITEMS, Record, Update, Updates},
 };
 use crate::net::address::is_routable;
+use crate::util::sorted_map::SortedMap;
 
 /// How long a peer waits for its next update, for each connected peer. With many peers, changes then travel in batches.
 const PAUSE_PER_PEER: Duration = Duration::from_millis(25);
@@ -36,7 +37,7 @@ pub(crate) struct MemberTable {
     introduced: BTreeSet<PeerId>,
     rooms: BTreeMap<u32, RoomRecords>,
     /// The connected peers that speak this protocol.
-    channels: BTreeMap<PeerId, Channel>,
+    channels: SortedMap<PeerId, Channel>,
     /// Whether any channel may have an update to send.
     busy: bool,
     /// An upper bound on the number of relayed records. [`MemberTable::tick`] recounts them when it gets high.
@@ -79,7 +80,7 @@ impl MemberTable {
             addresses: Vec::new(),
             introduced: BTreeSet::new(),
             rooms: BTreeMap::new(),
-            channels: BTreeMap::new(),
+            channels: SortedMap::new(),
             busy: false,
             relayed: 0,
         }

@@ -4,16 +4,14 @@
 //! while a peer is relayed, a further circuit is opened now and then. The sides take turns at that, because a punch by TCP
 //! may work in only one direction.
 
-use std::{
-    collections::BTreeMap,
-    time::{Duration, Instant},
-};
+use std::time::{Duration, Instant};
 
 use libp2p::{PeerId, swarm::ConnectionId};
 
 use crate::{
     model::private::relay::{Nat, PunchFailure},
     net::relay::wire::Listed,
+    util::sorted_map::SortedMap,
 };
 
 /// libp2p's relay drops what is beyond ten requests on a connection.
@@ -32,14 +30,14 @@ const MAX_PUNCH_PAUSE: Duration = Duration::from_secs(3600);
 
 #[derive(Default)]
 pub(super) struct Circuits {
-    peers: BTreeMap<PeerId, Schedule>,
+    peers: SortedMap<PeerId, Schedule>,
     /// The peer and the relay of each dial under way.
-    dialling: BTreeMap<ConnectionId, (PeerId, PeerId)>,
+    dialling: SortedMap<ConnectionId, (PeerId, PeerId)>,
 }
 
 struct Schedule {
     /// What each relay says of the peer.
-    listed: BTreeMap<PeerId, Listed>,
+    listed: SortedMap<PeerId, Listed>,
     /// `None` while the peer is dialled, or connected directly.
     due: Option<Instant>,
     pause: Duration,
@@ -86,7 +84,7 @@ impl Circuits {
         for listed in all {
             let Ok(peer) = PeerId::from_bytes(&listed.peer) else { continue };
             let due = Some(now + dial_delay(listed, is_nearby(&peer), all.len()));
-            let new = Schedule { listed: BTreeMap::new(), due, pause: FIRST_PAUSE, punch_pause: FIRST_PUNCH_PAUSE };
+            let new = Schedule { listed: SortedMap::new(), due, pause: FIRST_PAUSE, punch_pause: FIRST_PUNCH_PAUSE };
             self.peers.entry(peer).or_insert(new).listed.insert(relay, listed.clone());
         }
         self.peers.retain(|_, schedule| !schedule.listed.is_empty());
@@ -165,7 +163,7 @@ impl Circuits {
 
     /// Returns what would explain a failed punch. `own` is what a relay sees of this node.
     pub(super) fn obstacle(&self, peer: &PeerId, own: impl Fn(&PeerId) -> Option<Nat>) -> Option<PunchFailure> {
-        let (relay, listed) = self.peers.get(peer)?.listed.first_key_value()?;
+        let (relay, listed) = self.peers.get(peer)?.listed.iter().next()?;
         let own_nat = own(relay)?;
         if listed.same_address {
             return Some(PunchFailure::SameRouter);

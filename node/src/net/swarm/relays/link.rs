@@ -512,7 +512,9 @@ impl RelayLink {
         let location = Location { local_ip, public_ip };
 
         for tag in news.mail.iter() {
-            self.status.mail.entry(*tag).and_modify(|number| *number = number.wrapping_add(1));
+            if let Some(number) = self.status.mail.get_mut(tag) {
+                *number = number.wrapping_add(1);
+            }
         }
         if let Some(peers) = &news.peers {
             self.status.peers = peers.len();

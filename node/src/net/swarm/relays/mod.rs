@@ -8,10 +8,7 @@ pub(super) mod far;
 mod file_queue;
 mod link;
 
-use std::{
-    collections::{BTreeMap, HashMap},
-    time::Instant,
-};
+use std::{collections::HashMap, time::Instant};
 
 use futures::{StreamExt, future::BoxFuture, stream::FuturesUnordered};
 use libp2p::{
@@ -45,15 +42,16 @@ use crate::net::{
         wire::{Request, Response},
     },
 };
+use crate::util::sorted_map::SortedMap;
 
 pub(super) struct Relays {
     ids: RelayIds,
-    wanted: watch::Receiver<BTreeMap<PeerId, WantedLink>>,
-    links: BTreeMap<PeerId, RelayLink>,
+    wanted: watch::Receiver<SortedMap<PeerId, WantedLink>>,
+    links: SortedMap<PeerId, RelayLink>,
     resolving: FuturesUnordered<BoxFuture<'static, Resolved>>,
     circuits: Circuits,
     /// When each peer last had a circuit or a punched connection.
-    was_far: BTreeMap<PeerId, Instant>,
+    was_far: SortedMap<PeerId, Instant>,
     /// The node's requests to mailboxes. The callers in the node limit how many are open.
     mail: HashMap<OutboundRequestId, oneshot::Sender<Response>>,
     deadline: Option<Instant>,
@@ -73,10 +71,10 @@ impl Relays {
         Self {
             ids,
             wanted,
-            links: BTreeMap::new(),
+            links: SortedMap::new(),
             resolving: FuturesUnordered::new(),
             circuits: Circuits::default(),
-            was_far: BTreeMap::new(),
+            was_far: SortedMap::new(),
             mail: HashMap::new(),
             deadline: None,
         }
@@ -146,7 +144,7 @@ impl NetworkTask {
         self.dial_circuits(now);
         let Relays { links, circuits, deadline, .. } = &mut self.relays;
         *deadline = links.values().filter_map(RelayLink::deadline).chain(circuits.deadline()).min();
-        let status: BTreeMap<_, _> = links.iter().map(|(relay, link)| (*relay, link.status.clone())).collect();
+        let status: SortedMap<_, _> = links.iter().map(|(relay, link)| (*relay, link.status.clone())).collect();
         self.supervised.links.status.send_if_modified(|current| {
             let has_changed = *current != status;
             *current = status;

@@ -40,6 +40,7 @@ use crate::{
     },
     room::{Retirements, Room},
     store::{MessageLocation, RoomNo, Stage, Store},
+    util::sorted_map::SortedMap,
 };
 
 /// For how long the other author must be out of reach before messages are sealed. While they are connected, however
@@ -328,7 +329,7 @@ impl Outbox {
 
     /// Marks the messages whose envelope a relay or a peer has got, and tells front ends.
     async fn note_carried(&self, conversation: &Undelivered) -> Result<(), RoomError> {
-        let mut by_carrier = BTreeMap::<RoomName, Sealed>::new();
+        let mut by_carrier = SortedMap::<RoomName, Sealed>::new();
         for letter in self.store.outbox(conversation.number, Stage::Sealed..=Stage::Sealed, MAX_LOOKED_UP).await? {
             if let Some((carrier, envelope)) = letter.envelope {
                 let sealed = by_carrier.entry(carrier).or_default();

@@ -3,11 +3,7 @@
 //! The invariant: a room's last checkpoint and its gaps are saved together, and only after the messages are on disk. So a kill
 //! can bring a gap back, but loses none, as long as the state can be written.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-    time::Duration,
-};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use distchat_crdt::{
     AuthorId, RoomName, Timestamp, Topic,
@@ -30,7 +26,7 @@ use crate::{
     net::relay::gaps::{GapsRequest, PeerGaps},
     node::{registry::OpenRooms, wiring::Wiring},
     room::{RoomContext, Slot},
-    util::time::now_ms,
+    util::{sorted_map::SortedMap, time::now_ms},
 };
 
 /// How long a later checkpoint may wait for its write, so that those of all rooms cost one.
@@ -221,7 +217,7 @@ impl Gaps {
 
     /// Compares a room whenever its gaps have changed, or a sync has had a new result.
     pub(super) async fn follow_syncs(self: Arc<Self>) {
-        let mut repeats_by_room: BTreeMap<Topic, u32> = BTreeMap::new();
+        let mut repeats_by_room: SortedMap<Topic, u32> = SortedMap::new();
         loop {
             for topic in self.shared.gap_work.take().await.into_keys() {
                 let is_done = self.compare(topic).await;

@@ -1,6 +1,6 @@
 //! Carries the rosters of teams, and the claims of newcomers, through the mailboxes of their relays. This comes first in each round.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 
 use distchat_crdt::{
     relay::{RelayAddress, Tag},
@@ -32,7 +32,7 @@ use crate::{
         },
     },
     node::{account_file::AccountFile, wiring::Wiring},
-    util::time::now_ms,
+    util::{sorted_map::SortedMap, time::now_ms},
 };
 
 /// Whoever has made a change deposits it. If they have not, another member steps in after a random time in this range.
@@ -71,7 +71,7 @@ impl RosterProgress {
 }
 
 pub(in crate::node) struct RosterMail {
-    progress: watch::Sender<BTreeMap<TeamId, RosterProgress>>,
+    progress: watch::Sender<SortedMap<TeamId, RosterProgress>>,
     account: Arc<AccountFile>,
     network: Network,
     events: Arc<EventHub>,
@@ -118,8 +118,8 @@ impl RosterMail {
         self.progress(team).fetched.is_some()
     }
 
-    pub(super) fn refusals(&self) -> BTreeMap<Tag, Refusal> {
-        let mut refusals = BTreeMap::new();
+    pub(super) fn refusals(&self) -> SortedMap<Tag, Refusal> {
+        let mut refusals = SortedMap::new();
         for (team, progress) in self.progress.borrow().iter() {
             if let Some(MailError::Refused(refusal)) = progress.failure {
                 refusals.insert(team.tag(), refusal);
@@ -170,7 +170,7 @@ impl RosterMail {
     pub(super) async fn round(&self, is_urgent: bool) {
         let account = self.account.read();
         let me = self.account.me();
-        let mut progress_by_team = BTreeMap::new();
+        let mut progress_by_team = SortedMap::new();
         for team in account.teams.iter() {
             if let Some(mailbox) = self.mailbox(team.id(), mail::relay(team, me)) {
                 let mut progress = self.progress(team.id());

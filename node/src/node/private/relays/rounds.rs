@@ -4,7 +4,7 @@
 //! members who still look there.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeSet,
     pin::pin,
     sync::{
         Arc, PoisonError,
@@ -49,7 +49,7 @@ use crate::{
     },
     node::{account_file::AccountFile, observer::Observer, registry::OpenRooms, services::Services, wiring::Wiring},
     room::{Room, Slot},
-    util::time::now_ms,
+    util::{sorted_map::SortedMap, time::now_ms},
 };
 
 /// How many rooms exchange mail at once.
@@ -94,9 +94,9 @@ pub(super) struct MailRounds {
     /// Whether the last round has failed to tell a former relay.
     has_former_failed: AtomicBool,
     /// The result of the last round, by the id of the mailbox and the tag.
-    progress: watch::Sender<BTreeMap<(u64, Tag), MailProgress>>,
+    progress: watch::Sender<SortedMap<(u64, Tag), MailProgress>>,
     /// The addresses on [trial](super::trial), by the rooms' full names.
-    trials: watch::Sender<BTreeMap<RoomName, RelayAddress>>,
+    trials: watch::Sender<SortedMap<RoomName, RelayAddress>>,
     /// Where a relay has got a new host: the old hosts that have not answered. At most one for each change by the user.
     silent_hosts: watch::Sender<BTreeSet<RelayAddress>>,
     client: Arc<MailboxClient>,
@@ -237,7 +237,7 @@ impl MailRounds {
         let mut preferred: Vec<RelayAddress> = self.trials.borrow().values().cloned().collect();
         preferred.extend(former.iter().filter(|relay| relay.is_old_host()).map(|relay| relay.address.clone()));
 
-        let mut links = WantedLinks { preferred, wanted: BTreeMap::new() };
+        let mut links = WantedLinks { preferred, wanted: SortedMap::new() };
         for Relayed { slot, address } in self.relayed() {
             let Some(link) = links.add(address) else { continue };
             link.tags.insert(Tag::of(&slot.id));
@@ -281,7 +281,7 @@ impl MailRounds {
                 (mailbox, before, after)
             });
         }
-        let mut new_progress = BTreeMap::new();
+        let mut new_progress = SortedMap::new();
         let mut warnings = BTreeSet::new();
         let mut exchanges = stream::iter(exchanges).buffer_unordered(MAX_CONCURRENT_EXCHANGES);
         while let Some((mailbox, before, after)) = exchanges.next().await {
@@ -406,7 +406,7 @@ struct WantedLinks {
     /// A relay has one link, even if it is known at several hosts. These addresses take precedence: those on trial, and
     /// former hosts at which the members have yet to be told of the new one.
     preferred: Vec<RelayAddress>,
-    wanted: BTreeMap<PeerId, WantedLink>,
+    wanted: SortedMap<PeerId, WantedLink>,
 }
 
 impl WantedLinks {

@@ -20,7 +20,7 @@ pub(crate) mod reports;
 pub(super) mod rescue;
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeSet,
     fs::{self, File, OpenOptions},
     io::{self, Write},
     path::{Path, PathBuf},
@@ -33,7 +33,7 @@ use rusqlite::{Connection, OptionalExtension, params};
 use super::{check::check, mend};
 use crate::{
     store::{RoomNo, Store, apply::Row, error::StoreError, keys, mail, query, rows::collect, schema},
-    util::{durable, private, time::now_ms},
+    util::{durable, private, sorted_map::SortedMap, time::now_ms},
 };
 use carve::{Carved, carve};
 
@@ -257,14 +257,14 @@ type SalvagedArrival = Option<(i64, bool)>;
 struct Importer<'a> {
     conn: &'a Connection,
     own: AuthorId,
-    rooms: BTreeMap<RoomId, RoomNo>,
+    rooms: SortedMap<RoomId, RoomNo>,
     batch: Vec<(RoomNo, Message, SalvagedArrival)>,
     bytes: usize,
 }
 
 impl<'a> Importer<'a> {
     fn new(conn: &'a Connection, own: AuthorId) -> Self {
-        Self { conn, own, rooms: BTreeMap::new(), batch: Vec::new(), bytes: 0 }
+        Self { conn, own, rooms: SortedMap::new(), batch: Vec::new(), bytes: 0 }
     }
 
     fn take(&mut self, message: Message, row: SalvagedArrival) -> Result<(), StoreError> {
@@ -300,7 +300,7 @@ impl<'a> Importer<'a> {
         let now = now_ms().cast_signed();
         let tx = self.conn.unchecked_transaction()?;
         let mut insert = tx.prepare_cached(Row::INSERT)?;
-        let mut new: BTreeMap<RoomNo, BTreeSet<Key>> = BTreeMap::new();
+        let mut new: SortedMap<RoomNo, BTreeSet<Key>> = SortedMap::new();
         for &(room, ref message, arrival) in &batch {
             let own = message.author() == self.own;
             let (arrived, late) = arrival.unwrap_or((now, false));

@@ -1,0 +1,345 @@
+//! What the other members see of a removal, and how they follow it.
+
+use distchat_tests::{
+    Browser, Chat, Key, Machine, PATIENCE,
+    helpers::{
+        chats::pair,
+        command::{author, offline, run, texts},
+        page::Server,
+        private::{invitation, members},
+        screen::{SIZE, enter, sit, wait_gone, wait_typed},
+        wait::{ask_until, eventually, greet, room_of, wait_event},
+    },
+    is, is_message, skip,
+};
+use serde_json::{Value, json};
+
+pub(super) fn nicks(persons: &Value) -> Vec<&str> {
+    let mut nicks: Vec<&str> =
+        persons.as_array().unwrap().iter().map(|person| person["nick"].as_str().unwrap()).collect();
+    nicks.sort_unstable();
+    nicks
+}
+
+/// Checks that the removed member has all of the old room, and that this text is not in it.
+#[track_caller]
+fn assert_unread(removed: &Chat, writer: &Chat, text: &str) {
+    let old = run(writer.launch(), &["history", "p/team-old", "--sync"]).len();
+    ask_until(removed, "/history", "history", |history| history["messages"].as_array().unwrap().len() >= old);
+    assert!(!removed.events().iter().any(|event| is_message(event, text)), "{}", removed.report());
+}
+
+#[test]
+#[ignore = "slow"]
+fn printed_invitation_takes_over_the_alias_without_a_network() {
+    let machine = Machine::loopback();
+    let [ann, mut bob, mut dan, eve, _fay] = members(&machine, ["ann", "bob", "dan", "eve", "fay"]);
+    for chat in [&mut bob, &mut dan] {
+        chat.stop();
+    }
+    ann.ask("/remove eve yes", "moved");
+    let skipped = invitation(ann.launch());
+    ann.ask("/remove fay yes", "moved");
+    let newest = invitation(ann.launch());
+
+    let accept = |text: &str| offline(&bob).options(["accept"]).run(text.as_bytes()).stdout.concat();
+    assert!(accept(&newest).contains(r#""room":"p/team""#));
+    assert!(accept(&skipped).contains("p/team-old"), "an older room takes over nothing");
+    assert_eq!(offline(&dan).room(&newest).run(b"by the option\n").code, Some(0));
+    for (chat, text) in [(&mut bob, "from bob"), (&mut dan, "from dan")] {
+        run(&offline(chat), &["send", "p/team", text]);
+        chat.restart();
+        assert_eq!(room_of(&ann, text), "p/team");
+        assert_unread(&eve, chat, text);
+    }
+    assert_eq!(room_of(&ann, "by the option"), "p/team");
+}
+
+#[test]
+fn sent_invitation_takes_over_the_alias_and_the_invited_move_along() {
+    let machine = Machine::loopback();
+    let [ann, bob, eve] = members(&machine, ["ann", "bob", "eve"]);
+    let dan = machine.chat("dan").start();
+    let fay = author(&machine.chat("fay"));
+    ann.ask(&format!("/invite {}", dan.author()), "invitation_sent");
+    ann.ask(&format!("/invite {fay}"), "invitation_sent");
+    let moved = ann.ask(&format!("/remove eve bob {fay} yes"), "moved");
+    assert_eq!(
+        moved["members"].as_array().unwrap().iter().map(|member| &member["author"]).collect::<Vec<_>>(),
+        [&dan.author()]
+    );
+
+    assert_eq!(wait_event(&bob, "moved_on")["invited"], false);
+    ann.ask("/invite bob", "invitation_sent");
+    assert_eq!(wait_event(&bob, "invited")["replaces"], "p/team");
+    assert_eq!(bob.ask("/accept", "joined")["room"], "p/team");
+    bob.say("let in after all");
+    assert_eq!(room_of(&ann, "let in after all"), "p/team");
+    assert_unread(&eve, &bob, "let in after all");
+}
+
+#[test]
+#[ignore = "slow"]
+fn script_is_told_of_a_move_until_it_is_dismissed() {
+    let machine = Machine::loopback();
+    let [ann, mut bob, eve] = members(&machine, ["ann", "bob", "eve"]);
+    ann.ask("/remove eve yes", "moved");
+    assert_eq!(nicks(&wait_event(&bob, "moved_on")["left_out"]), ["eve"]);
+    bob.say("a script goes on");
+    bob.wait_told("removed eve", PATIENCE);
+    eve.wait_text("a script goes on");
+    assert!(texts(bob.launch(), "p/team").iter().any(|text| text.contains("new room without eve")), "for releases");
+
+    bob.stop();
+    let send = || offline(&bob).options(["send", "p/team", "hello"]).run(b"");
+    let told = send();
+    assert_eq!(told.code, Some(0), "{told:?}");
+    assert!(told.stderr.concat().contains("removed eve"), "{told:?}");
+    run(&offline(&bob), &["dismiss", "p/team"]);
+    assert!(!send().stderr.concat().contains("eve"));
+}
+
+#[test]
+fn backup_from_before_an_own_removal_refuses_the_old_room_and_then_follows() {
+    let machine = Machine::loopback();
+    let [mut ann, mut bob, eve] = members(&machine, ["ann", "bob", "eve"]);
+    let backup = machine.directory().join("ann.backup").display().to_string();
+    run(&machine.chat("ann"), &["backup", &backup]);
+    ann.ask("/remove eve yes", "moved");
+    wait_event(&bob, "invited");
+    wait_event(&eve, "moved_on");
+    let successor = invitation(ann.launch());
+    for chat in [&mut ann, &mut bob] {
+        chat.stop();
+    }
+    std::fs::remove_dir_all(ann.launch().profile_dir()).unwrap();
+    run(&machine.chat("ann"), &["restore", &backup]);
+    run(&machine.chat("ann"), &["tail", "p/team", "--sync"]);
+    let told = offline(&ann).options(["send", "p/team", "hello"]).run(b"");
+    assert_ne!(told.code, Some(0), "{told:?}");
+    assert!(told.stderr.concat().contains("removed eve"), "{told:?}");
+
+    for chat in [&mut bob, &mut ann] {
+        chat.restart();
+    }
+    ann.send("/msg bob");
+    eventually("the own invitation comes back", || invitation(ann.launch()) == successor);
+}
+
+#[test]
+#[ignore = "slow"]
+fn chat_marks_the_old_room_and_asks_before_writing() {
+    let machine = Machine::loopback();
+    let [ann, mut bob, eve] = members(&machine, ["ann", "bob", "eve"]);
+    ann.ask("/remove eve yes", "moved");
+    wait_event(&bob, "invited");
+    bob.stop();
+    let screen = sit(machine.chat("bob").room("p/team"), SIZE);
+    screen.wait_text("ann removed eve and made a new room: /accept or /dismiss");
+    enter(&screen, "about eve");
+    screen.wait_text("stay in this room and go ahead anyway");
+    screen.key(Key::Down);
+    screen.key(Key::Enter);
+    wait_gone(&screen, "/accept or /dismiss");
+    wait_typed(&screen, "about eve");
+    screen.key(Key::Enter);
+    assert_eq!(room_of(&ann, "about eve"), "p/team");
+    assert_unread(&eve, &bob, "about eve");
+}
+
+#[test]
+#[ignore = "slow"]
+fn page_marks_the_old_room_and_asks_before_writing() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let [ann, bob, eve] = members(&machine, ["ann", "bob", "eve"]);
+    let server = Server::start(machine.chat("bob"), &["--port", "0"]);
+    let mut page = Browser::open(&machine, &server.url, (1280, 800));
+
+    page.run("removal.enterTeamRoom");
+    ann.ask("/remove eve yes", "moved");
+    page.wait_text_in("#alerts", "ann removed eve and made a new room");
+    page.wait_text_in("#inbox", "removed eve");
+    page.say("about eve");
+    page.click_containing("join the new room of ann");
+    page.wait_draft("about eve");
+    page.press_in("#text", "Enter");
+    assert_eq!(room_of(&ann, "about eve"), "p/team");
+    assert_unread(&eve, &bob, "about eve");
+}
+
+#[test]
+#[ignore = "slow"]
+fn line_behind_a_removal_is_not_for_the_removed() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let [ann, dan, eve] = members(&machine, ["ann", "dan", "eve"]);
+    let screen = sit(machine.chat("ann").room("p/team"), SIZE);
+    screen.send_bytes(b"/remove eva yes\rabout eve\r");
+    screen.wait_text("you are still in p/team");
+
+    let server = Server::start(machine.chat("ann"), &["--port", "0"]);
+    let mut page = Browser::open(&machine, &server.url, (1280, 800));
+
+    page.run("removal.enterTeamRoom");
+    page.say("/remove dan yes");
+    page.say("about dan");
+    wait_event(&ann, "replaced");
+    assert_unread(&dan, &ann, "about dan");
+    assert_unread(&eve, &ann, "about eve");
+}
+
+#[test]
+fn unrelated_room_with_the_same_label_is_pointed_out() {
+    let machine = Machine::loopback();
+    let ann = machine.chat("ann").options(["--linger", "0"]);
+    let bob = machine.chat("bob").options(["--linger", "0"]);
+    for launch in [&ann, &bob] {
+        run(launch, &["private", "team"]);
+    }
+    let accepted = bob.options(["accept"]).run(invitation(&ann).as_bytes());
+    assert!(accepted.stderr.concat().contains("p/team-2 is not p/team"), "{accepted:?}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn remove_catches_up_first_or_says_that_it_could_not() {
+    let machine = Machine::loopback();
+    let [mut ann, _eve] = members(&machine, ["ann", "eve"]);
+    let printed = invitation(ann.launch());
+    ann.stop();
+    let bob = machine.chat("bob").start();
+    bob.ask(&format!("/accept {printed}"), "joined");
+
+    let alone = offline(&ann).options(["remove", "p/team", "eve"]).run(b"n\n");
+    assert!(alone.stderr.concat().contains("p/team could not catch up"), "{alone:?}");
+    let moved = run(ann.launch(), &["remove", "p/team", "eve", "--yes", "--linger", "30"]);
+    assert_eq!(nicks(&moved[0]["members"]), ["bob"]);
+    assert_eq!(wait_event(&bob, "invited")["replaces"], "p/team");
+}
+
+#[test]
+#[ignore = "slow"]
+fn rival_removals_are_told_and_end_in_one_room() {
+    let machine = Machine::loopback();
+    let [mut ann, mut bob, cem, mut dan, mut eve] = members(&machine, ["ann", "bob", "cem", "dan", "eve"]);
+    for chat in [&mut ann, &mut bob, &mut dan, &mut eve] {
+        chat.stop();
+    }
+    run(&offline(&ann), &["remove", "p/team", "eve", "--yes"]);
+    run(&offline(&bob), &["remove", "p/team", "dan", "--yes"]);
+    bob.restart();
+    wait_event(&cem, "invited");
+    cem.ask("/accept bob", "joined");
+    ann.restart();
+
+    let told = |chat: &Chat| {
+        wait_event(chat, "invited");
+        let told = wait_event(chat, "moved_on");
+        json!([told["rival"], told["earlier"], nicks(&told["left_out"]), nicks(&told["kept"])])
+    };
+    assert_eq!(told(&ann), json!([true, false, ["dan"], ["eve"]]));
+    assert_eq!(told(&bob), json!([true, true, ["eve"], ["dan"]]));
+    assert_eq!(bob.ask("/accept ann", "joined")["room"], "p/team");
+    cem.wait_for("ann's invitation", PATIENCE, |event| is(event, "invited") && event["from"]["nick"] == "ann");
+    assert_eq!(cem.ask("/accept ann", "joined")["room"], "p/team");
+    for (chat, text) in [(&bob, "bob is here"), (&cem, "cem is here")] {
+        chat.say(text);
+        assert_eq!(room_of(&ann, text), "p/team");
+    }
+    for chat in [&ann, &bob, &cem] {
+        let sent = chat.launch().clone().without_rooms().options(["send", "p/team", "together"]).run(b"");
+        assert!(!sent.stderr.concat().contains("dismiss"), "{sent:?}");
+    }
+    assert_eq!(ann.ask("/contacts", "contacts")["invitations"], json!([]));
+}
+
+#[test]
+#[ignore = "slow"]
+fn room_of_the_removed_is_not_entered_by_habit_and_can_be_left_again() {
+    let machine = Machine::loopback();
+    let [ann, bob, eve] = members(&machine, ["ann", "bob", "eve"]);
+    ann.ask("/remove eve yes", "moved");
+    wait_event(&bob, "invited");
+    bob.ask("/accept", "joined");
+    eve.ask("/remove ann yes", "moved");
+    bob.wait_for("eve's invitation", PATIENCE, |event| is(event, "invited") && event["from"]["nick"] == "eve");
+    let screen = sit(machine.chat("bob").room("p/team"), SIZE);
+    screen.wait_text("eve made another new room without ann, with eve: /dismiss");
+    enter(&screen, "/accept");
+    screen.wait_text("who was removed from p/team");
+    drop(screen);
+
+    for is_printed in [true, false] {
+        bob.ask(&format!("/accept {}", invitation(eve.launch())), "joined");
+        let mark = bob.mark();
+        if is_printed {
+            assert_eq!(bob.ask(&format!("/accept {}", invitation(ann.launch())), "joined")["room"], "p/team");
+        } else {
+            ann.ask("/invite bob", "invitation_sent");
+            bob.wait_from(mark, "the invitation back", PATIENCE, |event| is(event, "invited"));
+            assert_eq!(bob.ask("/accept ann", "joined")["room"], "p/team");
+        }
+        bob.say(&format!("back {is_printed}"));
+        assert_eq!(room_of(&ann, &format!("back {is_printed}")), "p/team");
+    }
+    let sent = ann.launch().clone().without_rooms().options(["send", "p/team", "together"]).run(b"");
+    assert!(!sent.stderr.concat().contains("bob"), "{sent:?}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn page_shares_no_key_and_no_file_behind_an_unseen_move() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let [ann, bob, _eve] = members(&machine, ["ann", "bob", "eve"]);
+    let server = Server::start(machine.chat("bob"), &["--port", "0"]);
+    let mut page = Browser::open(&machine, &server.url, (1280, 800));
+
+    page.run("removal.enterTeamRoom");
+    for file in ["key", "account.cbor"] {
+        let path = bob.launch().profile_dir().join(file);
+        page.pick_files(&[&path]);
+        page.click("Share");
+        page.run("removal.waitForRefusalOfProfileFile");
+        page.click("Cancel");
+    }
+    page.run("removal.pickPlan");
+    ann.ask("/remove eve yes", "moved");
+    wait_event(&bob, "moved_on");
+    page.click("Share");
+    page.wait_text_in("dialog", "removed eve");
+    assert!(!texts(bob.launch(), "p/team").iter().any(|text| text.starts_with("[file]")));
+}
+
+#[test]
+#[ignore = "slow"]
+fn envelope_opens_no_room_that_was_left() {
+    let machine = Machine::loopback();
+    let (mut ann, mut bob) = pair(&machine, &["general"]);
+    greet(&[&ann, &bob]);
+    bob.stop();
+    ann.send("/leave general");
+    ann.wait_for("the room to be left", PATIENCE, |event| is(event, "room") && event["state"] == "left");
+    ann.stop();
+    let stored = || {
+        let rooms = run(&offline(&ann), &["rooms"]);
+        rooms[0]["rooms"].as_array().unwrap().iter().find(|room| room["room"] == "general").unwrap()["messages"].clone()
+    };
+    let send = || run(&machine.chat("ann").options(["--linger", "1"]), &["send", "dm/bob", "hello"]);
+    let before = stored();
+    // Reading a room does not join it.
+    texts(&offline(&ann), "general");
+    assert!(send().iter().any(|event| is(event, "undelivered")));
+    assert_eq!(stored(), before);
+
+    assert_eq!(offline(&ann).room("general").options(["--no-envelopes"]).run(b"").code, Some(0));
+    send();
+    assert_ne!(stored(), before, "a room that was only closed carries envelopes");
+}

@@ -1,0 +1,4 @@
+//! Teams beside the release that `DISTCHAT_OTHER_BIN` names.
+
+mod joining_by_mail;
+mod private_rooms;
