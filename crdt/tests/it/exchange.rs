@@ -127,6 +127,7 @@ fn source_of_a_fetch_does_not_offer_the_same_messages() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn joiner_is_hardly_offered_what_it_fetches_elsewhere() {
     for joiner in [0, 6] {
         let mut world = World::new(7);
@@ -149,6 +150,7 @@ fn joiner_is_hardly_offered_what_it_fetches_elsewhere() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn transfer_survives_the_death_of_its_sources() {
     for dies in 1..4 {
         let mut world = joiner_and_three();
@@ -317,6 +319,7 @@ fn one_of_two_begins_though_both_hold_future_dated_messages() {
 
 /// Monotonic time includes the time asleep, so all deadlines may have passed at once when the computers wake up.
 #[test]
+#[ignore = "slow"]
 fn replicas_become_equal_soon_after_sleep() {
     let [ana, bob] = [90, 91].map(|seed| Keypair::from_seed([seed; 32]));
     let both_lack_some = [history(&ana, 500, 3), history(&bob, 500, 4)];

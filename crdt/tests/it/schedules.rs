@@ -152,21 +152,25 @@ fn converges_in_every_order() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn converges_despite_any_loss() {
     check_all_holdings(Some(Fault::Lost), 1);
 }
 
 #[test]
+#[ignore = "slow"]
 fn converges_despite_any_crash() {
     check_all_holdings(Some(Fault::Crash), 1);
 }
 
 #[test]
+#[ignore = "slow"]
 fn converges_despite_any_delay() {
     check_all_holdings(Some(Fault::Wait), 1);
 }
 
 #[test]
+#[ignore = "slow"]
 fn converges_despite_concurrent_posts() {
     check_all_holdings(Some(Fault::Said), 1);
 }

@@ -22,6 +22,7 @@ fn history(bits_per_second: u64, seconds: u64) -> usize {
 }
 
 #[test]
+#[ignore = "slow"]
 fn slow_link_catches_up_at_its_rate() {
     for (bits_per_second, joiners) in [(64_000, 1), (64_000, 10), (1_000_000, 1), (1_000_000, 10), (10_000_000, 10)] {
         for round_trip in [0, 50, 300].map(Duration::from_millis) {

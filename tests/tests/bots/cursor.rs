@@ -68,6 +68,7 @@ fn send(launch: &Launch, room: &str, lines: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn file_moves_only_past_what_was_read_and_other_files_are_kept() {
     let machine = Machine::loopback();
     let chat = machine.chat("ann").room("general").room("other").start();

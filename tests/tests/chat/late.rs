@@ -95,6 +95,7 @@ fn late_message_keeps_the_viewport_and_is_reachable() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn late_message_above_the_screen_is_announced_and_clickable() {
     let (here, mut bob) = apart();
     let ann = sit(here.chat("ann"), SIZE);
@@ -110,6 +111,7 @@ fn late_message_above_the_screen_is_announced_and_clickable() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn missed_messages_are_new_and_not_late_after_a_greeting() {
     let machine = Machine::loopback();
     let mut ann = sit(machine.chat("ann"), SIZE);

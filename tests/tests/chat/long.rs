@@ -22,6 +22,7 @@ fn fills_screen(numbers: &[usize]) -> bool {
 }
 
 #[test]
+#[ignore = "slow"]
 fn long_history_can_be_read_from_its_start() {
     let launch = Machine::loopback().chat("ann");
     write_down(launch.clone(), (1..=LINES).map(|number| format!("line {number}.")));

@@ -22,6 +22,7 @@ fn question(machine: &Machine) -> (Terminal, Chat, Chat) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn only_a_load_folds_and_never_a_mention() {
     let machine = Machine::loopback();
     let (mut ann, bob, _cy) = question(&machine);

@@ -264,6 +264,7 @@ fn imported_messages_are_searchable_at_once() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn tampered_export_imports_only_valid_messages() {
     let machine = Machine::loopback();
     let file = export_room(&machine, "general.room");

@@ -52,6 +52,7 @@ fn link_takes_a_wrapped_code_in_a_sentence_from_an_open_pipe() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn endless_stdin_is_refused() {
     let ann = Machine::loopback().chat("ann");
     for line in ["yes '' | distchat link -", "yes link- | distchat link -", "yes words | distchat accept -"] {

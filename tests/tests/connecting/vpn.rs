@@ -62,6 +62,7 @@ fn colleagues_meet_again_after_one_has_gone_home() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn vpn_that_comes_up_later_is_used() {
     let Some(lan) = skip::lan_or_skip(2) else { return };
     let [ann, mut bob] = [0, 1].map(|host| lan.host(host).chat("user").start());

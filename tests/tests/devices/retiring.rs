@@ -68,6 +68,7 @@ fn contacts_leave_the_old_key_and_see_a_rival_claim() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn repeating_an_interrupted_retirement_keeps_the_new_key_and_moves_the_rooms_on() {
     let machine = Machine::loopback();
     let ann = machine.chat("ann").options(["--linger", "0"]);

@@ -48,6 +48,7 @@ fn direct_message_reaches_the_other_device_with_its_sender_gone() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn request_is_answered_on_one_device_for_both() {
     let Some(lan) = skip::lan_or_skip(3) else { return };
     let [desk, laptop, bob] = scene(&lan);

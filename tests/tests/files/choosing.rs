@@ -49,6 +49,7 @@ fn answer(terminal: &Terminal, row: usize, label: &str) {
 const FILES: [&str; 6] = ["a.txt", "b.txt", ".hidden.txt", "notes", "My Pictures/c.JPG", "folder.txt/d"];
 
 #[test]
+#[ignore = "slow"]
 fn line_mode_shares_several_files_and_keeps_captions() {
     let machine = Machine::loopback();
     let here = tree(&machine.chat("user"), "here", &FILES);

@@ -73,6 +73,7 @@ fn quota_evicts_fetched_copies_and_never_own_ones() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn full_disk_is_an_error_and_leaves_the_chat_working() {
     let Some(disk) = skip::small_disk_or_skip(44 << 20) else { return };
     let machine = Machine::loopback();

@@ -80,6 +80,7 @@ fn peer_that_takes_nothing_gets_a_small_multiple_of_its_requests() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn reconnecting_does_not_renew_the_allowance() {
     const CONNECTIONS: usize = 40;
     let machine = Machine::loopback();

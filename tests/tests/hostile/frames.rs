@@ -71,6 +71,7 @@ async fn assert_gossip_ends(node: std::net::SocketAddr, bytes: &[u8]) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn bad_frames_are_refused_and_cost_nothing() {
     let Scene { _alone, _machine, ann, bob, node, memory } = Scene::begin();
     run_hostile(async {

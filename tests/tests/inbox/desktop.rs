@@ -119,7 +119,6 @@ fn notification_outlasts_its_program_while_the_node_runs_on() {
 }
 
 #[test]
-#[ignore = "slow"]
 fn daemon_says_that_it_gives_up_on_a_notification() {
     let machine = Machine::loopback();
     let launch = machine.chat("ann").env("PATH", "/nowhere");

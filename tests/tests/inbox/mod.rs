@@ -175,7 +175,6 @@ fn devices_share_the_level_and_what_is_unread() {
 }
 
 #[test]
-#[ignore = "slow"]
 fn inbox_has_disappearing_messages_and_those_from_before_a_removal() {
     let machine = Machine::loopback();
     let [mut ann, eve] = ["ann", "eve"].map(|name| machine.chat(name).start());

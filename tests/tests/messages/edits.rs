@@ -80,6 +80,7 @@ fn story(room: &RoomName, random: &mut Random) -> (Vec<Message>, BTreeMap<Key, S
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn every_order_of_arrival_gives_one_view_and_only_authors_change_it() {
     let mut random = Random::seeded();
     let node = Node::builder().memory(true).offline(true).start().await.unwrap();

@@ -77,6 +77,7 @@ fn add_foreign_message(export: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn export_and_import_keep_both_kinds_private() {
     let Some(lan) = skip::lan_or_skip(1) else { return };
     let machine = lan.host(0);

@@ -115,7 +115,10 @@ fn sibling_folders_form_no_circle() {
 
 #[test]
 fn no_folder_of_tests_imports_another() {
-    for (from, to) in imports(&workspace().join("tests/tests")) {
+    let mut imports = imports(&workspace().join("tests/tests"));
+    // This file has the starts of paths in its strings.
+    imports.retain(|(from, _)| from.join("::") != "project::folders");
+    for (from, to) in imports {
         let (importer, imported) = (from.join("::"), to.join("::"));
         assert_eq!(from[0], to[0], "{importer} imports {imported}, which belongs in tests/src/helpers");
     }

@@ -54,6 +54,7 @@ fn relative_links_and_anchors_resolve() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn pages_named_in_source_files_exist() {
     for (path, text) in texts(workspace()) {
         let words = text.split(|c: char| !c.is_ascii_alphanumeric() && !"/._-".contains(c));

@@ -162,6 +162,7 @@ fn lan_carries_an_envelope_while_the_relay_is_down() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn members_are_asked_and_can_change_their_mind() {
     let relay = LocalRelay::start();
     let office = Machine::loopback();

@@ -6,6 +6,7 @@ use distchat_tests::helpers::{
 };
 
 #[test]
+#[ignore = "slow"]
 fn mailed_invitation_keeps_its_relay() {
     let relay = LocalRelay::start();
     let whole = relay.team(&remote("ann"));

@@ -298,7 +298,6 @@ fn has_saved_checkpoint(launch: &Launch, day: i32) -> bool {
 }
 
 #[test]
-#[ignore = "slow"]
 fn quiet_room_has_a_gap_only_after_the_computer_has_slept() {
     let Some(calendar) = Calendar::new() else { return };
     let (_relay, address) = calendar.local_relay(Machine::loopback().chat("relay"));

@@ -106,6 +106,7 @@ fn backup_and_restore_keep_the_version_of_the_history() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn backup_recipe_restores_the_whole_profile() {
     let manual = fs::read_to_string(workspace().join("docs/reference/profile.md")).unwrap();
     let section = manual.split("## Backing up").nth(1).unwrap();

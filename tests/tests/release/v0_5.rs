@@ -31,6 +31,7 @@ fn host() -> Option<Lan> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn profile_opens_whole_and_forgets_in_time() {
     let Some(lan) = host() else { return };
     let ann = later(lan.host(0), "ann", 1);

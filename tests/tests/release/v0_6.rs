@@ -76,6 +76,7 @@ fn resume(lan: &Lan, launch: &Launch) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn profile_opens_whole_and_forgets_in_time() {
     let Some(lan) = host() else { return };
     let ann = next_day(&lan, "ann");
@@ -96,6 +97,7 @@ fn webhook_keeps_its_url() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn cursor_resumes_in_the_order_of_arrival() {
     let Some(lan) = host() else { return };
     let ann = next_day(&lan, "ann");

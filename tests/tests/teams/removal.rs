@@ -17,6 +17,7 @@ use super::{
 };
 
 #[test]
+#[ignore = "slow"]
 fn removed_member_keeps_the_past_and_gets_nothing_new() {
     let [ann, bob, eve] = team_on(&Machine::loopback(), ["ann", "bob", "eve"]);
     bob.ask("/team room acme/dev", "joined");

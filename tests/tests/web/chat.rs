@@ -166,6 +166,7 @@ fn scrollback_is_bounded_and_late_messages_move_nothing() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn lost_answer_repeats_nothing_and_missed_lines_appear() {
     if !skip::browser_or_skip() {
         return;

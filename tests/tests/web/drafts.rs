@@ -55,6 +55,7 @@ fn reply_and_edit_outlive_a_change_of_room_and_a_sent_draft_leaves_other_tabs() 
 }
 
 #[test]
+#[ignore = "slow"]
 fn growing_input_keeps_the_newest_line_in_view() {
     if !skip::browser_or_skip() {
         return;

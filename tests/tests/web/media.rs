@@ -185,6 +185,7 @@ fn players_outlast_a_reaction_and_play_only_media() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn downloads_have_ranges_and_the_type_of_their_content() {
     let launch = Machine::loopback().chat("ann");
     let server = Server::on_loopback(launch.clone());

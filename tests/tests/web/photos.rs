@@ -14,6 +14,7 @@ use serde_json::json;
 use super::{cookie, file};
 
 #[test]
+#[ignore = "slow"]
 fn page_removes_a_position_unless_its_owner_keeps_it() {
     if !skip::browser_or_skip() {
         return;

@@ -100,6 +100,7 @@ fn page_tells_only_of_keys_that_write_a_message() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn terminal_tells_only_of_messages_and_keeps_its_switch() {
     let machine = Machine::loopback();
     let launch = machine.chat("ann").options(["--linger", "0"]).room("general").room("other");

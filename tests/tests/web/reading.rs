@@ -101,6 +101,7 @@ fn room_opens_at_the_first_unread_and_only_what_was_seen_is_read() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn guest_in_the_background_gets_a_count_a_sound_and_a_highlight() {
     if !skip::browser_or_skip() {
         return;

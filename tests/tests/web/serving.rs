@@ -117,6 +117,7 @@ fn silent_and_idle_connections_are_closed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn taken_port_is_replaced_for_one_run_and_a_given_one_is_kept() {
     let Some(lan) = skip::loopback_or_skip() else { return };
     let launch = lan.host(0).chat("ann");

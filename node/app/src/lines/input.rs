@@ -54,4 +54,9 @@ impl LineInput {
     pub(super) fn ends_chat(&self) -> bool {
         self.has_ended && !self.stay
     }
+
+    /// Whether the chat goes on after the end of the input.
+    pub(super) fn stays(&self) -> bool {
+        self.stay
+    }
 }

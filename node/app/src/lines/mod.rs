@@ -14,6 +14,7 @@ mod requests;
 
 use std::borrow::Cow;
 use std::convert::Infallible;
+use std::io::IsTerminal;
 use std::time::Duration;
 
 use distchat_client::command::Command;
@@ -215,10 +216,8 @@ impl Session {
 
     /// Shows the first notices, and starts to open the rooms.
     async fn begin(&mut self) {
-        // Ids and addresses are for scripts and logs. For a person they would bury the messages, and `/peers` has them.
-        // A terminal alone shows no person: `docker run -t` and `expect` give one to a script.
-        let is_started_by_person = self.is_person() && job::is_typed();
-        if !is_started_by_person {
+        // Ids and addresses are for scripts and logs. On a person's terminal they would bury the messages.
+        if !self.is_read_by_person() {
             self.printer.say(&Report::Ready {
                 author: self.node.author(),
                 peer_id: self.node.peer_id(),
@@ -258,6 +257,14 @@ impl Session {
 
     fn is_person(&self) -> bool {
         self.input.is_typed() && self.printer.is_text()
+    }
+
+    /// Whether a person seems to read the notices. A terminal alone does not show that: `docker run -t` and `expect` give one
+    /// to a script, which then types, or keeps the node running to connect to it.
+    fn is_read_by_person(&self) -> bool {
+        let is_on_terminal = self.printer.is_text() && std::io::stderr().is_terminal();
+        let is_brief_pipe = !self.input.is_typed() && !self.input.stays();
+        is_on_terminal && (is_brief_pipe || job::is_typed())
     }
 
     /// Whether to read more input. It waits while a command runs, since that may change the current room.

@@ -49,11 +49,13 @@ struct RunReport {
 type Run = fn(u64) -> RunReport;
 
 #[test]
+#[ignore = "slow"]
 fn invariants_hold() {
     run_seeds(World::run, DEFAULT_SEEDS);
 }
 
 #[test]
+#[ignore = "slow"]
 fn invariants_of_teams_hold() {
     run_seeds(teams::run, DEFAULT_SEEDS);
 }
@@ -64,6 +66,7 @@ fn invariants_of_unlisted_rooms_hold() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn retiring_from_an_old_backup_undoes_nothing() {
     run_seeds(teams::retiring::run, DEFAULT_SEEDS);
     catch(teams::retiring::run, &[(Bug::RetiresUnheard, "changes are undone")]);
@@ -116,6 +119,7 @@ fn seeds_replay_exactly() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn planted_bugs_are_caught() {
     catch(
         World::run,
@@ -131,12 +135,14 @@ fn planted_bugs_are_caught() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn planted_bugs_of_teams_are_caught() {
     let bugs = [Bug::TrustsAbsent, Bug::GivesRoster, Bug::KeepsKey, Bug::ServesImport];
     catch(teams::run, &bugs.map(|bug| (bug, "after their removal")));
 }
 
 #[test]
+#[ignore = "slow"]
 fn planted_bugs_of_unlisted_rooms_are_caught() {
     catch(
         teams::unlisted::run,

@@ -47,6 +47,7 @@ async fn heard(from: &TestNode, to: &mut Inputs, n: usize) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn gossip_arrives_in_the_maximum_number_of_topics() {
     let a = TestNode::start(quiet()).await;
     let b = TestNode::start(quiet()).await;

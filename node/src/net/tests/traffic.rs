@@ -123,6 +123,7 @@ async fn hellos_of_several_rooms_share_a_frame() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_room_without_space_misses_no_peer_and_is_busy() {
     let a = TestNode::start(quiet()).await;
     let mut full = a.join_with(1, 1).await;

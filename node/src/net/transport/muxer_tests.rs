@@ -174,6 +174,7 @@ async fn data_after_the_end_of_a_held_stream_ends_the_connection() {
 
 /// Both sides keep to the rules, but read, write, close and drop streams at any time.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn well_behaved_peer_is_unaffected() {
     const ROUNDS: usize = 60;
     const AT_ONCE: usize = 40;

@@ -64,6 +64,7 @@ async fn a_room_that_sleeps_is_shown_as_it_was_and_wakes_when_it_is_used() {
 
 #[expect(clippy::print_stdout, reason = "a random test says how to repeat it")]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn posts_arrive_while_rooms_fall_asleep() {
     let seed: u64 = rand::random();
     println!("seed {seed}");

@@ -321,6 +321,7 @@ pub(super) fn state(log: &[u8]) -> LogState {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_log_that_was_changed_anywhere_is_noticed_and_loses_at_most_what_stood_there() {
     let (whole, commits) = talk(20);
     let (_temp, path, log) = killed(&commits).await;

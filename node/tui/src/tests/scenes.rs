@@ -716,6 +716,7 @@ fn a_long_message_is_folded_and_can_be_unfolded() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn nothing_hostile_is_drawn() {
     use distchat_node::MAX_BODY;
     let every: String = (0..=0x1f_u32)

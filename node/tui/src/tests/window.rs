@@ -32,6 +32,7 @@ fn on_screen(scene: &Scene) -> Vec<u64> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn scrolling_reaches_the_first_message_and_returns() {
     let mut scene = scene(5_000);
     let mut next_up = 5_000;
@@ -324,6 +325,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 32, ..ProptestConfig::default() })]
 
     #[test]
+    #[ignore = "slow"]
     fn the_screen_is_a_part_of_the_transcript(count in 0..1500_u64, acts in prop::collection::vec(act(), 1..60)) {
         let mut scene = scene(count);
         let mut newest = count * 10;

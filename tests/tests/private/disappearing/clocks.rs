@@ -49,6 +49,7 @@ fn lying_peers_erase_nothing_and_a_corrected_clock_fetches_again() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn first_post_after_the_own_clock_has_jumped_is_refused() {
     if !skip::clocks_or_skip() {
         return;

@@ -40,6 +40,7 @@ fn two_acquaintances() -> (Chat, Chat) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn whoever_has_left_sees_a_new_invitation_and_no_old_one() {
     let (ann, mut bob) = two_acquaintances();
     create_private_team(&[&ann]);

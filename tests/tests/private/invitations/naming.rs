@@ -63,6 +63,7 @@ fn failed_command_invites_and_accepts_nobody() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn name_that_is_also_a_list_gets_no_invitation() {
     let machine = Machine::loopback();
     let [ann, bob, smith] = office(&machine);

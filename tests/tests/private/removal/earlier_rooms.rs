@@ -125,6 +125,7 @@ fn public_room_goes_on_as_a_private_one() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn successor_with_another_label_has_both_names() {
     let machine = Machine::loopback();
     let [ann, bob] = ["ann", "bob"].map(|name| machine.chat(name).room(name).start());

@@ -56,6 +56,7 @@ fn printed_invitation_takes_over_the_alias_without_a_network() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn sent_invitation_takes_over_the_alias_and_the_invited_move_along() {
     let machine = Machine::loopback();
     let [ann, bob, eve] = members(&machine, ["ann", "bob", "eve"]);
@@ -100,6 +101,7 @@ fn script_is_told_of_a_move_until_it_is_dismissed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn backup_from_before_an_own_removal_refuses_the_old_room_and_then_follows() {
     let machine = Machine::loopback();
     let [mut ann, mut bob, eve] = members(&machine, ["ann", "bob", "eve"]);

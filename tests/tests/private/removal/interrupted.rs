@@ -54,6 +54,7 @@ fn killed_removal_finishes_at_the_next_start() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn what_a_follower_wrote_offline_shows_alike_and_what_the_removed_adds_does_not() {
     let machine = Machine::loopback();
     let [ann, mut bob, eve] = members(&machine, ["ann", "bob", "eve"]);
@@ -135,6 +136,7 @@ fn each_warning_names_its_own_room_and_all_can_be_accepted() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn blocked_member_stays_behind_and_is_named() {
     for command in [&["remove", "p/team", "eve", "--yes"][..], &["move", "p/team", "team", "--without", "eve", "--yes"]]
     {

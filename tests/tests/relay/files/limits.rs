@@ -114,7 +114,6 @@ fn message_overtakes_a_file_on_a_slow_link() {
 }
 
 #[test]
-#[ignore = "slow"]
 fn sender_is_told_if_the_relay_refuses_the_message_of_a_file() {
     let server = server();
     let mut relay = FileRelay::start(&server, &[]);

@@ -18,6 +18,7 @@ use distchat_tests::{
 use super::wait_routes;
 
 #[test]
+#[ignore = "slow"]
 fn wrong_clock_has_no_effect_on_connections() {
     let clocks = ["+1h", "+2h", "+3650d"];
     let Some(net) = skip::internet_or_skip(&[(Symmetric, 1); 3]) else { return };

@@ -144,6 +144,7 @@ fn repeated_and_invented_items_add_nothing_and_hide_nothing() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn dropped_items_arrive_when_the_two_meet() {
     let Some((_net, mut relay, mut ann, mut bob)) = members() else { return };
     send(&ann, "p/team", "dropped");

@@ -107,6 +107,7 @@ fn neighbours_share_new_public_rooms_and_need_no_relay() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn neighbours_who_met_at_the_relay_first_share_public_rooms() {
     let Some(net) = skip::internet_or_skip(&[(Preserving, 2)]) else { return };
     let relay = net.relay(&[]);

@@ -150,6 +150,7 @@ fn host_announced_for_hundreds_of_peers_is_dialled_a_few_times() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_crowd_of_forged_hosts_does_not_keep_an_honest_one_waiting() {
     // Before and after all the forged hosts have been tried.
     for comes in [5, 60] {

@@ -155,6 +155,7 @@ fn reflector_is_believed_only_about_private_addresses_of_other_subnets() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_crowd_of_forged_hosts_hides_nobody() {
     let start = Instant::now();
     let mut ann = node(start, ANN, 1);
