@@ -36,7 +36,9 @@ fn now() -> Timestamp {
 }
 
 fn frame(messages: &[Message]) -> Vec<u8> {
-    messages.iter().flat_map(Message::bytes).copied().collect()
+    // Copying byte by byte would keep an unoptimised flooder below the rate of a flood.
+    let parts: Vec<&[u8]> = messages.iter().map(Message::bytes).collect();
+    parts.concat()
 }
 
 /// Says a hundred thousand things a second, or as many as the node takes, until it is disconnected. Only the last
