@@ -119,7 +119,8 @@ fn no_folder_of_tests_imports_another() {
     // This file has the starts of paths in its strings.
     imports.retain(|(from, _)| from.join("::") != "project::folders");
     for (from, to) in imports {
-        let (importer, imported) = (from.join("::"), to.join("::"));
+        let importer = from.join("::");
+        let imported = to.join("::");
         assert_eq!(from[0], to[0], "{importer} imports {imported}, which belongs in tests/src/helpers");
     }
 }
