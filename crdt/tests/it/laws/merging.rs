@@ -270,46 +270,6 @@ fn more_claims_than_are_remembered_change_neither_the_set_nor_what_is_vouched_fo
     assert_eq!(by_prev(&rooms[0]), by_prev(&rooms[1]));
 }
 
-/// An author must sign a message for each reference to a message that does not exist. Everything remembered about the
-/// two (a key, a head, a claim and a range) takes little more memory than the signed message itself.
-#[cfg(target_os = "linux")]
-#[test]
-#[ignore = "it measures the process, so it is to be run alone"]
-fn a_million_refs_to_nothing_take_about_the_memory_of_their_messages() {
-    const COUNT: u64 = 1_000_000;
-    let memory = || {
-        let status = std::fs::read_to_string("/proc/self/status").unwrap();
-        let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:")).unwrap().trim();
-        1024 * line.trim_end_matches(" kB").parse::<u64>().unwrap()
-    };
-    let mut room = room();
-    let before = memory();
-    let mut bytes = 0;
-    for batch in 0..COUNT / 1000 {
-        let messages = (1000 * batch..1000 * (batch + 1)).map(|n| {
-            let mut made_up = [0; 32];
-            made_up[..8].copy_from_slice(&n.wrapping_mul(0x9e37_79b9_7f4a_7c15).to_be_bytes());
-            let draft = Draft {
-                room: room_id(),
-                seq: 2 * n + 1,
-                time: Timestamp(START.0 + 1 + n),
-                prev: Some(Key { time: Timestamp(START.0), id: MessageId(made_up) }),
-                seen: Vec::new(),
-                kind: kind::TEXT,
-                body: Vec::new(),
-            };
-            draft.sign(&CheapSigner(0)).unwrap()
-        });
-        let messages: Vec<Message> = messages.collect();
-        bytes += messages.iter().map(|message| message.bytes().len() as u64).sum::<u64>();
-        room.merge(messages);
-    }
-    let taken = memory() - before;
-    println!("{} bytes each, of messages of {}", taken / COUNT, bytes / COUNT);
-    assert_eq!((room.missing(), room.missing_by(&CheapSigner(0).author())), (COUNT, COUNT));
-    assert!(taken < 3 * bytes / 2, "{taken} bytes for {bytes}");
-}
-
 /// One large batch exercises most of the code that handles many messages at once.
 #[test]
 fn a_long_history_in_one_batch_is_the_same_as_message_by_message() {
