@@ -233,20 +233,24 @@ impl Children {
 
     /// Waits until a task ends, and returns its room and the reason. Returns `None` if no task is running. Cancel safe.
     async fn next_exit(&mut self) -> Option<(Arc<Slot>, ExitReason)> {
-        let (id, reason) = match self.tasks.join_next_with_id().await? {
-            Ok((id, Ok(()))) => (id, ExitReason::Normal),
-            Ok((id, Err(failure))) => (id, self.classify(failure)),
-            Err(error) => (error.id(), ExitReason::Crash(error.into())),
+        let (id, result) = match self.tasks.join_next_with_id().await? {
+            Ok((id, result)) => (id, Ok(result)),
+            Err(error) => (error.id(), Err(error)),
         };
         let slot = self.slots.remove(&id)?;
         self.shared.wakes.set_awake(self.slots.len());
+        let reason = match result {
+            Ok(Ok(())) => ExitReason::Normal,
+            Ok(Err(failure)) => self.classify(&slot, failure),
+            Err(error) => ExitReason::Crash(error.into()),
+        };
         Some((slot, reason))
     }
 
-    fn classify(&self, failure: RoomFailure) -> ExitReason {
+    fn classify(&self, slot: &Slot, failure: RoomFailure) -> ExitReason {
         let description = failure.to_string();
         // While the disk fails, it is blamed for any error: the data that it returns may look damaged when it is not.
-        if failure.is_of_disk() || self.is_disk_failing() {
+        if failure.is_of_disk() || self.is_disk_failing(slot) {
             let may_load_at_once = match &failure {
                 // The history has loaded, and the disk has failed later. It may only be full, which does not hinder reading.
                 RoomFailure::WhileRunning(error) if error.is_of_disk() => true,
@@ -262,9 +266,10 @@ impl Children {
         ExitReason::Crash(Crash { cause, description })
     }
 
-    fn is_disk_failing(&self) -> bool {
-        let disk_error = self.shared.store.disk_error();
-        disk_error.borrow().is_some()
+    /// A period has a store of its own, which may fail while the node's store works.
+    fn is_disk_failing(&self, slot: &Slot) -> bool {
+        let stores = [&self.shared.store, &slot.store];
+        stores.iter().any(|store| store.disk_error().borrow().is_some())
     }
 
     async fn wait_for_all(&mut self) {

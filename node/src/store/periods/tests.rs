@@ -1,4 +1,4 @@
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use super::{PeriodId, pool::MAX_OPEN};
 use crate::{Node, Page, Post};
@@ -34,12 +34,11 @@ async fn more_periods_than_places_keep_their_lines_and_wait_for_a_moved_folder()
     }
     for room in &rooms {
         let post = Post::text("three");
-        let posting = async {
-            while room.post(&post).await.is_err() {
-                tokio::time::sleep(Duration::from_millis(50)).await;
-            }
-        };
-        tokio::time::timeout(Duration::from_secs(60), posting).await.unwrap();
+        let deadline = Instant::now() + Duration::from_secs(60);
+        while let Err(error) = room.post(&post).await {
+            assert!(Instant::now() < deadline, "{} does not resume: {error}", room.name());
+            tokio::time::sleep(Duration::from_millis(50)).await;
+        }
     }
     node.shutdown().await;
 
