@@ -38,7 +38,7 @@ jobs:
       - uses: actions/checkout@v5
       - run: rustup update --no-self-update stable
       # Tests that need Linux are listed as ignored.
-      - run: CARGO_INCREMENTAL=0 cargo test --locked --no-fail-fast
+      - run: cargo test --locked --no-fail-fast
         shell: bash
 
   packages:
