@@ -134,7 +134,7 @@ pub(crate) enum NetInput {
     PeerAdmitted { peer: PeerId },
     /// The peer has disconnected.
     PeerDown { peer: PeerId },
-    /// A gossip frame of this room's topic. The room must answer at once, with [`Network::verdict`] or
+    /// A gossip frame of this room's topic. The room must answer within two seconds, with [`Network::verdict`] or
     /// [`Network::drop_unread`].
     Gossip {
         /// The peer that forwarded the frame, not necessarily its author.

@@ -178,6 +178,24 @@ impl Member {
         run
     }
 
+    /// Returns what an honest author writes first: a name, and then these texts.
+    pub fn introduction(&self, time: Timestamp, nick: &str, texts: &[&str]) -> Vec<Message> {
+        let name = Draft {
+            room: self.room,
+            seq: 0,
+            time,
+            prev: None,
+            seen: Vec::new(),
+            kind: distchat_crdt::kind::NICK,
+            body: nick.into(),
+        };
+        let mut chain = vec![name.sign(&self.keys).expect("it is well-formed")];
+        for text in texts {
+            chain.push(self.message(chain.last(), time, text.to_string(), &self.keys));
+        }
+        chain
+    }
+
     /// Returns the messages that continue `last`, as many as fit into `limit` bytes. Only the last one is signed, and
     /// vouches for the others.
     pub fn burst(

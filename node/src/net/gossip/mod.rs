@@ -83,6 +83,11 @@ impl GossipTicket {
         let is_from_author = entered_as == Some(author);
         Self { id, from, topic, author, is_from_author, bytes: frame.len(), floods: false }
     }
+
+    /// The author that the frame claims to have.
+    pub(crate) fn author(&self) -> AuthorId {
+        self.author
+    }
 }
 
 /// Converts a room's verdict for gossipsub.

@@ -17,6 +17,7 @@ use super::{
     RoomTask,
     activity::Activity,
     commits::{Commits, Written},
+    early_frames::EarlyFrames,
     pausing::Pause,
     peer_of,
     posts::PostQueue,
@@ -63,6 +64,7 @@ impl RoomTask {
             commits,
             feed: Feed { view, newest_referred_key: None, late: LateLines::default() },
             tickets: Tickets::default(),
+            early_frames: EarlyFrames::default(),
             reads: FuturesUnordered::new(),
             synced: resumed.synced,
             frontier,
@@ -105,6 +107,7 @@ impl RoomTask {
     pub(super) fn sleeps_at(&self) -> Option<Instant> {
         let nobody_waits = self.tickets.nobody_waits()
             && self.commits.nobody_waits()
+            && self.early_frames.deadline().is_none()
             && self.reads.is_empty()
             && self.posts.is_empty();
         let may_sleep = nobody_waits && self.shared.wakes.are_many_awake() && self.replica.is_settled();

@@ -17,6 +17,7 @@ mod announce;
 mod commands;
 mod commits;
 mod conversation;
+mod early_frames;
 mod lifecycle;
 mod members;
 mod pausing;
@@ -41,6 +42,7 @@ pub(super) use self::peers::peer_of;
 use self::{
     activity::Activity,
     commits::{Commits, Written},
+    early_frames::EarlyFrames,
     pausing::Pause,
     posters::Posters,
     posts::PostQueue,
@@ -53,8 +55,7 @@ use super::{
     opening,
     slot::{GreetPartner, RoomMailbox, Slot},
 };
-use crate::store::Frontier;
-use crate::util::sorted_map::SortedMap;
+use crate::{store::Frontier, util::sorted_map::SortedMap};
 
 /// How many waiting inputs or posts are handled in one go, before users and peers hear of the results.
 const BATCH: usize = 256;
@@ -78,6 +79,8 @@ pub(super) struct RoomTask {
     // The exchange with peers.
     /// Who waits for which answer of the replica.
     tickets: Tickets,
+    /// Gossip that waits for its author's name.
+    early_frames: EarlyFrames,
     /// Messages that are being read from the disk for peers.
     reads: FuturesUnordered<BoxFuture<'static, Input>>,
     /// The fingerprint at which each peer was last found to hold the same messages.
@@ -123,6 +126,8 @@ pub(crate) async fn run(slot: Arc<Slot>, shared: Arc<RoomContext>) -> Result<(),
             Some(input) = mailbox.inputs.recv(), if !task.has_disk_backlog() => task.handle_peer_input(input).await?,
             // A timer of the replica is due, for example for a round of anti-entropy.
             () = sleep_until(next_tick) => task.tick().await?,
+            // A gossip frame has waited long enough. `merge_early_frames`, below, acts on that.
+            () = sleep_until(task.early_frames.deadline()) => {}
 
             // The task ends when the room is idle, its history is damaged, or it is stopped.
             () = sleep_until(sleeps_at) => {
@@ -148,6 +153,7 @@ pub(crate) async fn run(slot: Arc<Slot>, shared: Arc<RoomContext>) -> Result<(),
         }
         task.update_pause().await?;
         task.drain(mailbox).await?;
+        task.merge_early_frames().await?;
         let has_posts = !task.posts.is_empty();
         task.post_queued().await?;
         task.show_status();

@@ -6,7 +6,7 @@ use distchat_crdt::{
 };
 use libp2p::PeerId;
 
-use super::{RoomTask, tickets::Waiter};
+use super::{RoomTask, early_frames::Frame, tickets::Waiter};
 use crate::{
     net::{NetInput, Offence, RequestError},
     room::{GreetPartner, RoomFailure},
@@ -27,13 +27,8 @@ impl RoomTask {
                 return self.peer_up(&peer).await;
             }
             NetInput::PeerDown { peer } => self.forget_peer(&peer),
-            NetInput::Gossip { ticket, .. } if self.pause.is_paused() => {
-                self.shared.network.drop_unread(ticket);
-                return Ok(());
-            }
             NetInput::Gossip { from, ticket, frame } => {
-                let ticket = self.tickets.issue(Waiter::Frame(ticket));
-                Input::Frame { peer: peer_of(&from), ticket, bytes: frame }
+                return self.take_frame(Frame { from, ticket, bytes: frame }).await;
             }
             NetInput::Request { peer, request, max_bytes, reply } => {
                 if let Some(refusal) = self.refusal(&peer, &request) {
@@ -66,6 +61,32 @@ impl RoomTask {
             }
         };
         self.give_to_replica(input).await
+    }
+
+    async fn take_frame(&mut self, frame: Frame) -> Result<(), RoomFailure> {
+        // Waiting frames go first, so that an author's frames keep their order.
+        self.merge_early_frames().await?;
+        match self.early_frames.hold(frame, self.replica.room()) {
+            Some(frame) => self.merge_frame(frame).await,
+            None => Ok(()),
+        }
+    }
+
+    /// Merges the gossip frames that need not wait for their author's name any longer.
+    pub(super) async fn merge_early_frames(&mut self) -> Result<(), RoomFailure> {
+        while let Some(frame) = self.early_frames.release(self.replica.room()) {
+            self.merge_frame(frame).await?;
+        }
+        Ok(())
+    }
+
+    async fn merge_frame(&mut self, Frame { from, ticket, bytes }: Frame) -> Result<(), RoomFailure> {
+        if self.pause.is_paused() {
+            self.shared.network.drop_unread(ticket);
+            return Ok(());
+        }
+        let ticket = self.tickets.issue(Waiter::Frame(ticket));
+        self.give_to_replica(Input::Frame { peer: peer_of(&from), ticket, bytes }).await
     }
 
     /// Whether a request offers messages that the room will take. It refuses those of a peer that has not entered.
