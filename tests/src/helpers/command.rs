@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use crate::{Chat, Finished, Launch, is};
 
-pub fn has(texts: &[String], text: &str) -> bool {
+pub fn has_text(texts: &[String], text: &str) -> bool {
     texts.iter().any(|candidate| candidate == text)
 }
 

@@ -40,8 +40,10 @@ pub fn members<const N: usize>(machine: &Machine, names: [&str; N]) -> [Chat; N]
     chats
 }
 
+/// Returns the invitation to `p/team`.
+#[track_caller]
 pub fn invitation(launch: &Launch) -> String {
-    run(launch, &["invite", "p/team"])[0]["invitation"].as_str().unwrap().to_owned()
+    invitation_to(launch, "p/team")
 }
 
 /// Starts `lab`, `lab two`, and the node of `ann`, who knows both.

@@ -12,7 +12,7 @@ use std::{
 use serde_json::Value;
 
 use super::command::attempt;
-use crate::{Chat, Launch, Mark, PATIENCE, is, is_message};
+use crate::{Chat, Fingerprint, Launch, Mark, PATIENCE, is, is_message};
 
 /// Waits until the chat has reported all these lines as its own, and stored, since the mark.
 pub fn wait_reported(chat: &Chat, since: Mark, lines: &[&str]) {
@@ -49,9 +49,22 @@ pub fn eventually(what: &str, mut is_so: impl FnMut() -> bool) {
     }
 }
 
-/// Waits until a chat's current room has all that came before the messages it shows, such as their authors' names.
-pub fn wait_complete(chat: &Chat) {
-    ask_until(chat, "/fingerprint", "fingerprint", |answer| answer["missing"] == 0);
+/// Waits until these chats hold the same messages in their current rooms, and all that came before those, such as their
+/// authors' names. Returns the room's fingerprint.
+pub fn settle(chats: &[&Chat]) -> Fingerprint {
+    let deadline = Instant::now() + PATIENCE;
+    loop {
+        let mark = chats[0].mark();
+        let mut held: Vec<Fingerprint> = chats.iter().map(|chat| chat.fingerprint()).collect();
+        let are_equal = held.iter().all(|each| *each == held[0]);
+        if are_equal && held[0].missing == 0 {
+            return held.swap_remove(0);
+        }
+        if Instant::now() > deadline {
+            chats[0].fail(&format!("the chats do not settle: {held:?}"));
+        }
+        chats[0].pause(mark, Duration::from_millis(100));
+    }
 }
 
 pub fn wait_open(chat: &Chat, room: &str) {
@@ -85,7 +98,7 @@ pub fn greet(chats: &[&Chat]) {
         for other in chats {
             chat.wait_text(&hello(other));
         }
-        wait_complete(chat);
+        settle(&[chat]);
     }
 }
 

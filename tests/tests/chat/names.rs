@@ -4,7 +4,7 @@ use distchat_tests::{
     Chat, Machine, Terminal,
     helpers::{
         screen::{SIZE, enter, sit, wait_company},
-        wait::{eventually, wait_complete},
+        wait::{eventually, settle},
     },
 };
 
@@ -76,7 +76,7 @@ fn name_that_copies_a_tag_gets_no_direct_message() {
         chat.say(text);
         ann.wait_text(text);
     }
-    wait_complete(&ann);
+    settle(&[&ann]);
     let refusal = ann.ask(&format!("/msg {shown} a secret"), "error");
     assert!(refusal["code"].as_str().unwrap().contains("ambiguous"), "{refusal}");
 }

@@ -10,7 +10,7 @@ use distchat_tests::{
         screen::{
             SIZE, bar, enter, sit, stop, typed, wait_company, wait_gone, wait_room, wait_texts, wait_typed, write_down,
         },
-        wait::{eventually, wait_complete},
+        wait::{eventually, settle},
     },
     skip,
 };
@@ -18,7 +18,7 @@ use distchat_tests::{
 /// Waits for a message in the reader's current room, and returns its author's nick, which may arrive after it.
 fn nick_of(reader: &Chat, text: &str) -> String {
     reader.wait_text(text);
-    wait_complete(reader);
+    settle(&[reader]);
     let message = reader.history().into_iter().find(|message| message.text == text);
     message.expect("the message is in the history").nick
 }

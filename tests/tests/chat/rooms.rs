@@ -4,7 +4,7 @@ use distchat_tests::{
     Chat, Key, Machine, Modifier, Terminal,
     helpers::{
         screen::{SIZE, bar, click, enter, sit, wait_company, wait_gone, wait_room, wait_texts},
-        wait::wait_complete,
+        wait::settle,
     },
 };
 
@@ -91,7 +91,7 @@ fn click_on_a_member_opens_a_conversation() {
     // A conversation is named by the key of somebody whose name has not arrived yet.
     enter(&ann, "here is Ann");
     bob.wait_text("here is Ann");
-    wait_complete(&bob);
+    settle(&[&bob]);
     let (column, row) = ann.wait_text("● bob").find("● bob").expect("it was there");
     ann.click(column + 2, row);
     click(&ann, "send a direct message");

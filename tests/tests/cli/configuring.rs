@@ -3,7 +3,7 @@
 
 use std::fs;
 
-use distchat_tests::{Chat, Finished, Launch, Machine};
+use distchat_tests::{Chat, Finished, Launch, Machine, helpers::command};
 use serde_json::Value;
 
 const USAGE: i32 = 2;
@@ -76,10 +76,10 @@ fn backslashes_between_double_quotes_are_named_with_the_remedy() {
 fn profile_in_a_folder_with_a_tab_is_still_used() {
     let machine = Machine::loopback();
     let folder = machine.directory().join("a\temp");
-    let id = distchat_tests::helpers::command::run(&machine.chat("ann").data_dir(&folder), &["id"]).remove(0);
+    let id = command::run(&machine.chat("ann").data_dir(&folder), &["id"]).remove(0);
     write_config_file(&machine, &format!(r#"data-dir = "{}/a\temp""#, machine.directory().display()));
     let finished = machine.chat("ann").bare().options(["--name", "ann", "id"]).run(b"");
-    assert_eq!(distchat_tests::helpers::command::objects(&finished)[0]["author"], id["author"]);
+    assert_eq!(command::objects(&finished)[0]["author"], id["author"]);
     assert!(finished.stderr.concat().contains("backslash"), "{finished:?}");
 }
 

@@ -2,7 +2,7 @@
 
 use distchat_tests::{
     PATIENCE,
-    helpers::wait::{ask_until, wait_reported},
+    helpers::wait::{ask_until, settle, wait_reported},
     is, is_message, skip,
 };
 
@@ -31,9 +31,7 @@ fn slow_link_catches_up_without_waste_while_people_chat() {
     let events = bob.events();
     let position_of = |text: &str| events.iter().position(|event| is_message(event, text));
     assert!(position_of("live") < position_of(&lines[0]), "the live message overtakes the history");
-    // Her name is older than her first line, so it may come later.
-    ask_until(&bob, "/fingerprint", "fingerprint", |answer| answer["missing"] == 0);
-    assert_eq!(bob.fingerprint(), ann.fingerprint());
+    settle(&[&bob, &ann]);
 
     let received = lan.received(1);
     assert!(received < 1400 * MESSAGES as u64, "{received} bytes: messages came twice");

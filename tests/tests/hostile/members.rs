@@ -17,14 +17,14 @@ use distchat_tests::{
     helpers::{
         chats::{heavy, pair, tcp_address},
         hostile::{meanwhile, run_hostile},
-        wait::eventually,
+        wait::{eventually, settle},
     },
     is, is_room,
 };
 use futures::AsyncWriteExt;
 use tokio::time::{interval, sleep};
 
-use super::{GOAL, GROWTH, Memory, Scene, Waits, agree, talk, wait_counted, wait_counter};
+use super::{GOAL, GROWTH, Memory, Scene, Waits, talk, wait_counted, wait_counter};
 
 fn general() -> RoomId {
     RoomId::of(&RoomName::parse("general").unwrap())
@@ -101,7 +101,7 @@ fn flooding_member_is_throttled_then_banned() {
     // Messages on their way to others, and those that gossipsub keeps for peers that have missed them, add up to some
     // seconds of what the node accepts.
     memory.peak_is_within(10 * GROWTH);
-    agree(&ann, &bob);
+    settle(&[&ann, &bob]);
 }
 
 /// A paused room does not read gossip, so it cannot know whether that was worth sending. Refusing the sender would cut it
@@ -211,5 +211,5 @@ fn replayed_gossip_is_not_forwarded() {
     });
     memory.peak_is_within(GROWTH);
     talk(&bob, &ann, "afterwards", 100);
-    agree(&ann, &bob);
+    settle(&[&ann, &bob]);
 }

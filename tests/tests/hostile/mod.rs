@@ -204,12 +204,3 @@ impl Waits {
         p99
     }
 }
-
-/// Waits until both hold the same messages.
-fn agree(one: &Chat, other: &Chat) {
-    let deadline = Instant::now() + PATIENCE;
-    while one.fingerprint() != other.fingerprint() {
-        assert!(Instant::now() < deadline, "{:?} and {:?}", one.fingerprint(), other.fingerprint());
-        one.pause(one.mark(), Duration::from_millis(300));
-    }
-}

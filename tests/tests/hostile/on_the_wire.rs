@@ -3,9 +3,11 @@
 use std::net::SocketAddr;
 
 use distchat_crdt::{RoomId, RoomName};
-use distchat_tests::{Chat, Machine, Mark, PATIENCE, TcpProxy, UdpProxy, helpers::chats::tcp_address, is};
-
-use super::agree;
+use distchat_tests::{
+    Chat, Machine, Mark, PATIENCE, TcpProxy, UdpProxy,
+    helpers::{chats::tcp_address, wait::settle},
+    is,
+};
 
 const ROOM: &str = "the-back-room-of-the-tavern";
 
@@ -92,7 +94,7 @@ fn traffic_is_encrypted_over_quic() {
 #[track_caller]
 fn have_heard_all(ann: &Chat, bob: &Chat, messages: usize) {
     // Ann's name is a message of its own, which may arrive after her lines.
-    agree(ann, bob);
+    settle(&[ann, bob]);
     let ids = |chat: &Chat| -> Vec<String> { chat.history().into_iter().map(|message| message.id).collect() };
     assert_eq!(ids(ann), ids(bob));
     assert_eq!(ids(bob).len(), messages);

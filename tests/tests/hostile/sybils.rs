@@ -12,13 +12,14 @@ use distchat_tests::{
     helpers::{
         chats::{heavy, tcp_address},
         hostile::{meanwhile, meanwhile_on},
+        wait::settle,
     },
     skip,
 };
 use futures::future::join_all;
 use tokio::time::sleep;
 
-use super::{Scene, agree, liars::a_tree_without_end, talk, wait_connections};
+use super::{Scene, liars::a_tree_without_end, talk, wait_connections};
 
 const ADDRESSES: u8 = 20;
 const OF_EACH: usize = 50;
@@ -73,11 +74,11 @@ fn honest_peer_syncs_among_a_thousand_sybils() {
         bob.say("said before anybody was met");
         ann.wait_text("said before anybody was met");
         talk(&ann, &bob, "and back", 100);
-        agree(&ann, &bob);
+        settle(&[&ann, &bob]);
         wait_connections("have tried", &tried, ALL);
         eprintln!("{entered:?} of {tried:?} have entered");
         talk(&bob, &ann, "among all of them", 100);
-        agree(&ann, &bob);
+        settle(&[&ann, &bob]);
     });
 }
 
@@ -103,11 +104,11 @@ fn newcomer_syncs_on_a_lan_of_a_thousand_sybils() {
         wait_connections("have entered", &entered, ALL / 2);
         bob.restart();
         ann.wait_text("said alone 299");
-        agree(&ann, &bob);
+        settle(&[&ann, &bob]);
         talk(&bob, &ann, "during the siege", 200);
         wait_connections("have tried", &tried, ALL);
         eprintln!("{entered:?} of {tried:?} have entered");
         talk(&ann, &bob, "among all of them", 100);
-        agree(&ann, &bob);
+        settle(&[&ann, &bob]);
     });
 }

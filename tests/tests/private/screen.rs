@@ -6,7 +6,7 @@ use distchat_tests::{
         command::author,
         private::invitation_to,
         screen::{SIZE, bar, click, enter, sit, stop, wait_gone, wait_room, wait_typed},
-        wait::{room_of, wait_complete, wait_event},
+        wait::{room_of, settle, wait_event},
     },
 };
 
@@ -55,7 +55,7 @@ fn direct_message_rings_and_a_click_on_a_name_answers() {
     let bob = machine.chat("bob").room("general").start();
     enter(&ann, "morning");
     bob.wait_text("morning");
-    wait_complete(&bob);
+    settle(&[&bob]);
     bob.say("hello all");
     ann.wait_text("bob │ hello all");
     bob.send("/msg ann just for you");
@@ -89,7 +89,7 @@ fn partner_is_listed_by_name_before_answering() {
     let bob = machine.chat("bob").room("general").start();
     enter(&ann, "morning");
     bob.wait_text("morning");
-    wait_complete(&bob);
+    settle(&[&bob]);
     bob.say("hello all");
     ann.wait_text("bob │ hello all");
     enter(&ann, "/msg bob just for you");

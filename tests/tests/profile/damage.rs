@@ -11,7 +11,7 @@ use std::{
 
 use distchat_tests::{
     Chat, Finished, Machine, PATIENCE,
-    helpers::{chats::pair, random::Random},
+    helpers::{chats::pair, random::Random, wait::settle},
     is, is_room,
 };
 use serde_json::Value;
@@ -26,7 +26,7 @@ struct Pair {
     /// Ann's undamaged history.
     whole: Vec<u8>,
     /// The fingerprint of the room that both hold.
-    fingerprint: Value,
+    fingerprint: String,
     texts: BTreeSet<String>,
     random: Random,
 }
@@ -50,7 +50,7 @@ impl Pair {
         bob.say_and_wait("the last of bob");
         ann.wait_text("the last of bob");
         bob.wait_text("the last of ann");
-        let fingerprint = agreed(&ann, &bob);
+        let fingerprint = settle(&[&ann, &bob]).fingerprint;
         let texts = texts(&ann.ask("/history 1000", "history"));
         assert!(texts.len() > 80, "{texts:?}");
         ann.stop();
@@ -74,7 +74,7 @@ impl Pair {
             let failed = |event: &Value| is(event, "error") || is_room(event, "general", "failed");
             let told = self.ann.wait_from(mark, what, PATIENCE, |event| is(event, "history") || failed(event));
             if is(&told, "history") && texts(&told) == self.texts {
-                if self.ann.ask("/fingerprint", "fingerprint")["fingerprint"] == self.fingerprint {
+                if self.ann.fingerprint().fingerprint == self.fingerprint {
                     break;
                 }
             } else if !has_restarted && self.ann.events().iter().any(|event| is_room(event, "general", "failed")) {
@@ -88,7 +88,7 @@ impl Pair {
             self.ann.pause(mark, Duration::from_millis(20));
         }
         assert_no_panic(&self.ann, what);
-        assert_eq!(self.bob.ask("/fingerprint", "fingerprint")["fingerprint"], self.fingerprint, "{what}");
+        assert_eq!(self.bob.fingerprint().fingerprint, self.fingerprint, "{what}");
     }
 
     /// Starts Ann without any peer. She must have everything that she had, or be told that her history was damaged.
@@ -150,7 +150,7 @@ fn flipped_bit_in_the_log_is_detected_and_history_recovers() {
     for n in 0..10 {
         pair.ann.say_and_wait(&format!("only in the log {n}"));
     }
-    pair.fingerprint = agreed(&pair.ann, &pair.bob);
+    pair.fingerprint = settle(&[&pair.ann, &pair.bob]).fingerprint;
     pair.texts = texts(&pair.ann.ask("/history 1000", "history"));
     pair.ann.kill9();
     let whole = fs::read(history(&pair.ann)).unwrap();
@@ -248,7 +248,7 @@ fn the_history_of_another_profile_is_taken_over_and_kept() {
         chat.say_and_wait(NEWS);
     }
     let forked = |event: &std::sync::Arc<Value>| is(event, "forked");
-    let fingerprint = agreed(&pair.ann, &pair.bob);
+    let fingerprint = settle(&[&pair.ann, &pair.bob]).fingerprint;
     assert_ne!(fingerprint, pair.fingerprint);
     assert!(!pair.ann.events().iter().chain(&pair.bob.events()).any(forked));
 }
@@ -306,20 +306,6 @@ fn assert_no_panic(chat: &Chat, what: &str) {
 
 fn said(finished: &Finished, word: &str) -> bool {
     finished.stdout.iter().chain(&finished.stderr).any(|line| line.contains(word))
-}
-
-/// Waits until both hold the same messages. Returns their fingerprint.
-fn agreed(ann: &Chat, bob: &Chat) -> Value {
-    let deadline = Instant::now() + PATIENCE;
-    loop {
-        let mark = ann.mark();
-        let [here, there] = [ann, bob].map(|chat| chat.ask("/fingerprint", "fingerprint")["fingerprint"].clone());
-        if here == there {
-            return here;
-        }
-        assert!(Instant::now() < deadline, "{} {}", ann.report(), bob.report());
-        ann.pause(mark, Duration::from_millis(50));
-    }
 }
 
 fn texts(history: &Value) -> BTreeSet<String> {

@@ -122,7 +122,7 @@ fn name_of_a_removed_member_is_refused_before_the_new_one_has_joined() {
     ann.wait_for("the request", PATIENCE, |event| is(event, "request") && event["author"] == new.author());
     ann.send(&format!("/join dm/{}", new.author()));
     let conversation = wait::room_of(&ann, "my first day");
-    wait::wait_complete(&ann);
+    wait::settle(&[&ann]);
     assert_refused(&new.author(), &format!("is {conversation} in your direct messages"));
 
     private::create_private_team(&[&ann, &new]);

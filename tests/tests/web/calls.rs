@@ -1,6 +1,6 @@
 //! Calls on the WebSocket, made by hand.
 
-use std::{fs, io::Read};
+use std::fs;
 
 use distchat_tests::{
     Browser, Machine,

@@ -1,6 +1,6 @@
 //! Guests, from the QR code to their removal.
 
-use std::{fs, io::Read};
+use std::fs;
 
 use distchat_tests::{
     Browser, Machine, PATIENCE,

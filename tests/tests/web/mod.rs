@@ -4,13 +4,13 @@ mod access;
 mod attention;
 #[cfg(feature = "full")]
 mod browsers;
-mod busy;
 mod calls;
 mod chat;
 #[cfg(target_os = "linux")]
 mod desktop;
 mod drafts;
 mod guests;
+mod link;
 mod media;
 mod mistakes;
 mod moderation;
@@ -22,6 +22,7 @@ mod serving;
 mod state;
 mod text;
 mod touch;
+mod transcript;
 mod welcome;
 
 use std::{fs, io::Write, os::unix::net::UnixStream, path::PathBuf, process::Command};

@@ -1,6 +1,6 @@
 //! The host deletes what guests have written.
 
-use std::{fs, io::Read};
+use std::fs;
 
 use distchat_tests::{
     Browser, Machine,

@@ -1,7 +1,5 @@
 //! The page shares the profile's state with other pages and with the terminal.
 
-use std::io::Read;
-
 use distchat_tests::{
     Browser, Chat, Machine, PATIENCE,
     helpers::{

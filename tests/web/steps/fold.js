@@ -1,4 +1,4 @@
-// Steps of `tests/tests/web/busy/fold.rs`.
+// Steps of `tests/tests/web/transcript/fold.rs`.
 
 import { line, page } from "../chromium.js";
 

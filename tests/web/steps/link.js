@@ -1,4 +1,4 @@
-// Steps of `tests/tests/web/busy/link.rs`.
+// Steps of `tests/tests/web/link.rs`.
 
 import { page } from "../chromium.js";
 

@@ -1,4 +1,4 @@
-// Steps of `tests/tests/web/busy/look.rs`. They run on a phone.
+// Steps of `tests/tests/web/transcript/look.rs`. They run on a phone.
 
 import assert from "node:assert/strict";
 

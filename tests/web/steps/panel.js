@@ -1,4 +1,4 @@
-// Steps of `tests/tests/web/busy/panel.rs`.
+// Steps of `tests/tests/web/transcript/panel.rs`.
 
 import { click, page, say } from "../chromium.js";
 import { at, audit, enter, gone, see } from "./attention.js";

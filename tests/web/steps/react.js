@@ -1,4 +1,4 @@
-// Steps of `tests/tests/web/busy/react.rs`.
+// Steps of `tests/tests/web/transcript/react.rs`.
 
 import { line, page } from "../chromium.js";
 

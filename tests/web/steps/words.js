@@ -1,4 +1,4 @@
-// Steps of `tests/tests/web/busy/words.rs`.
+// Steps of `tests/tests/web/transcript/words.rs`.
 
 import { click, line, page, say } from "../chromium.js";
 import { at, audit, gone, see } from "./attention.js";

@@ -13,7 +13,7 @@ use distchat_tests::{
         chats::pair,
         command::{author, run, texts},
         random::Random,
-        wait::{ask_until, greet, room_of, wait_event},
+        wait::{ask_until, greet, room_of, settle, wait_event},
     },
     is, is_message, skip,
 };
@@ -128,9 +128,7 @@ fn direct_message_arrives_once_although_either_side_is_killed() {
     }
     let acknowledged = [&ann, &bob].into_iter().flat_map(Chat::reported).map(|message| message.text);
     let acknowledged: BTreeSet<String> = acknowledged.filter(|text| !text.starts_with("hello")).collect();
-    ask_until(&ann, "/fingerprint", "fingerprint", |own| {
-        own["fingerprint"] == bob.ask("/fingerprint", "fingerprint")["fingerprint"]
-    });
+    settle(&[&ann, &bob]);
     let held: Vec<String> = bob.history().into_iter().map(|message| message.text).collect();
     assert!(acknowledged.len() > 10, "{acknowledged:?} {held:?}");
     assert!(acknowledged.iter().all(|text| held.contains(text)), "{acknowledged:?} {held:?}");

@@ -10,7 +10,7 @@ use distchat_tests::{
         devices::link,
         disk::{files_below, is_on_disk, size_of_folder},
         files::{get, share},
-        wait::{ask_until, eventually, room_of, wait_event},
+        wait::{ask_until, eventually, room_of, settle, wait_event},
     },
     is_message, skip,
 };
@@ -106,9 +106,7 @@ fn edits_replies_reactions_and_a_second_device_work_across_periods() {
         eventually("the answer", || find_line(chat.launch(), "p/team", "an answer").is_some());
         assert_eq!(find_line(chat.launch(), "p/team", "an answer").unwrap()["reply_to"], first.id.as_str());
     }
-    ask_until(&ann, "/fingerprint", "fingerprint", |answer| {
-        answer["fingerprint"] == bob.ask("/fingerprint", "fingerprint")["fingerprint"]
-    });
+    settle(&[&ann, &bob]);
     assert!(is_on_disk(ann.launch(), "👍"));
 
     time.set(76);

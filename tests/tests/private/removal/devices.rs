@@ -6,7 +6,7 @@ use distchat_tests::{
     Chat, Launch, PATIENCE,
     helpers::{
         chats::{talk, tcp_address},
-        command::{assert_has, attempt, author, has, run, run_plain, texts},
+        command::{assert_has, attempt, author, has_text, run, run_plain, texts},
         devices::{link, offer, wait_clone, wait_standing},
         files::{get, share},
         private::{members, remove_eve},
@@ -40,7 +40,7 @@ fn device_that_was_off_writes_to_the_new_room_or_not_at_all() {
     bob.stop();
     let refused = attempt(&spare, &["--connect", &address(&eve), "send", "p/team", "about eve"]);
     assert_ne!(refused.code, Some(0), "{refused:?}");
-    assert!(!has(&texts(eve.launch(), "p/team"), "about eve"));
+    assert!(!has_text(&texts(eve.launch(), "p/team"), "about eve"));
 }
 
 #[test]
@@ -67,7 +67,7 @@ fn new_device_has_everything_when_the_old_one_is_wiped() {
     fs::remove_dir_all(ann.launch().profile_dir()).unwrap();
     let laptop = laptop.options(["--linger", "0", "--file-quota", "1M"]);
     for (room, text) in [("p/team", "in the team!"), ("dm/bob", "direct"), ("kitchen", "in the kitchen")] {
-        assert!(has(&texts(&laptop, room), text), "{room}");
+        assert!(has_text(&texts(&laptop, room), text), "{room}");
     }
     assert!(get(&laptop, "p/team", "film.bin") == film);
 
@@ -184,7 +184,7 @@ fn first_message_after_a_restore_does_not_reach_the_removed() {
     if attempt(ann.launch(), &["send", "p/team", "about eve"]).code == Some(0) {
         assert_eq!(room_of(&bob, "about eve"), "p/team");
     }
-    assert!(!has(&texts(eve.launch(), "p/team"), "about eve"));
+    assert!(!has_text(&texts(eve.launch(), "p/team"), "about eve"));
 }
 
 #[test]

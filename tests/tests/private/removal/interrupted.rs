@@ -7,7 +7,7 @@ use distchat_tests::{
     faults::{DiskError, Operations},
     helpers::{
         chats::talk,
-        command::{assert_has, attempt, find_line, first_of_kind, has, offline, run, run_plain},
+        command::{assert_has, attempt, find_line, first_of_kind, has_text, offline, run, run_plain},
         devices::{copy_profile, link},
         private::{invitation, members, remove_eve},
         wait::{ask_until, eventually, greet, wait_event},
@@ -65,14 +65,14 @@ fn what_a_follower_wrote_offline_shows_alike_and_what_the_removed_adds_does_not(
     run(&offline(&bob), &["edit", "p/team", "corrected"]);
     run(&offline(&bob), &["send", "p/team", "from the train"]);
     bob.restart();
-    eventually("bob has it", || has(&shown(bob.launch()), "too late"));
+    eventually("bob has it", || has_text(&shown(bob.launch()), "too late"));
     eventually("bob follows", || attempt(bob.launch(), &["accept", "p/team"]).code == Some(0));
 
     eventually("both show the same", || {
-        shown(ann.launch()) == shown(bob.launch()) && has(&shown(ann.launch()), "from the train")
+        shown(ann.launch()) == shown(bob.launch()) && has_text(&shown(ann.launch()), "from the train")
     });
     let texts = shown(ann.launch());
-    assert!(has(&texts, "corrected") && !has(&texts, "too late"), "{texts:?}");
+    assert!(has_text(&texts, "corrected") && !has_text(&texts, "too late"), "{texts:?}");
     assert_eq!(find_line(ann.launch(), "p/team", "from the train").unwrap()["exposed"], true);
     ann.send("/fingerprint");
     ann.wait_told("this fingerprint does not cover", PATIENCE);
@@ -95,13 +95,13 @@ fn earlier_room_syncs_on_day_40() {
     for chat in [&mut ann, &mut bob] {
         chat.restart_as(|launch| launch.clock("+40d"));
     }
-    eventually("the lost history returns", || has(&shown(bob.launch()), "early?"));
+    eventually("the lost history returns", || has_text(&shown(bob.launch()), "early?"));
 
     let laptop = lan.host(1).chat("laptop").clock("+40d");
     link(ann.launch(), &laptop);
     let early = find_line(&laptop, "p/team", "early?").unwrap();
     run(ann.launch(), &["delete", "p/team-old", "--id", early["id"].as_str().unwrap()]);
-    eventually("the deletion arrives", || !has(&shown(bob.launch()), "early?"));
+    eventually("the deletion arrives", || !has_text(&shown(bob.launch()), "early?"));
 }
 
 #[test]

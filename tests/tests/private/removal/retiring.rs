@@ -3,7 +3,7 @@
 use distchat_tests::{
     Machine,
     helpers::{
-        command::{assert_has, attempt, first_of_kind, has, run, texts},
+        command::{assert_has, attempt, first_of_kind, has_text, run, texts},
         devices::link,
         disk::is_on_disk,
         files::{get, share},
@@ -44,7 +44,7 @@ fn nothing_that_expires_stays_in_the_retired_profile() {
     share(&ann, "p/team", "note.txt", b"swordfish");
     run(&ann, &["retire", "--yes"]);
     assert!(!is_on_disk(&machine.chat("ann-retired"), "swordfish"));
-    assert!(has(&shown(&ann), "swordfish"));
+    assert!(has_text(&shown(&ann), "swordfish"));
     assert_eq!(get(&ann, "p/team", "note.txt"), b"swordfish");
 
     assert!(texts(&ann.clone().clock("+2d"), "p/team").is_empty());
@@ -71,6 +71,6 @@ fn retirement_goes_on_from_the_lost_devices_room_or_fails_with_a_remedy() {
         run(&desk, &["accept", &invitation(bob.launch())]);
         assert_eq!(invitation(&desk), invitation(bob.launch()));
     } else {
-        assert!(has(&shown(&desk), "without eve!"), "{retired:?}");
+        assert!(has_text(&shown(&desk), "without eve!"), "{retired:?}");
     }
 }

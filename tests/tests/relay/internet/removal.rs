@@ -8,7 +8,7 @@ use distchat_tests::{
     PATIENCE,
     helpers::{
         chats::talk,
-        command::{assert_has, attempt, first_of_kind, has, objects, run, run_plain, texts},
+        command::{assert_has, attempt, first_of_kind, has_text, objects, run, run_plain, texts},
         disk::files_below,
         private::remove_eve,
         relay::{LocalRelay, remote},
@@ -93,7 +93,7 @@ fn remove_member_at_home(replaces_token: bool) {
     eve.stop();
     assert!(!eve.events().iter().any(|event| is_message(event, "about eve")));
     assert_eq!(attempt(eve.launch(), &["history", "general", "--sync"]).code, Some(7));
-    assert!(!has(&texts(eve.launch(), "general"), "about eve"));
+    assert!(!has_text(&texts(eve.launch(), "general"), "about eve"));
 }
 
 #[test]

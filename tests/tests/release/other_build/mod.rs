@@ -7,6 +7,7 @@ use distchat_tests::{
     Lan, Launch, Machine, PATIENCE,
     converge::{converged, reported},
     helpers::{
+        self,
         release::{has_command, is_release, other, succeeds},
         screen::{SIZE, enter, sit, stop, wait_company, wait_gone, wait_room},
     },
@@ -54,7 +55,7 @@ fn sees_two_devices_as_one_person() {
     // The room gets its home first. With several devices, one without a home holds strangers back.
     desk.say("before linking");
     bob.wait_text("before linking");
-    distchat_tests::helpers::devices::link(&launches[0], &launches[1]);
+    helpers::devices::link(&launches[0], &launches[1]);
     let laptop = launches[1].clone().start();
     for (device, text) in [(&desk, "from the desk"), (&laptop, "from the laptop")] {
         device.say(text);
@@ -158,10 +159,8 @@ fn starts_at_login() {
 
     // This runs what Windows runs at login.
     wine(&["wineboot"]);
-    distchat_tests::helpers::wait::eventually("the page is served", || {
-        service("status")["url"] == "http://127.0.0.1:7002/"
-    });
-    assert_eq!(lan.on(1, || distchat_tests::helpers::page::request("127.0.0.1:7002", "GET /", &[]).0), 200);
+    helpers::wait::eventually("the page is served", || service("status")["url"] == "http://127.0.0.1:7002/");
+    assert_eq!(lan.on(1, || helpers::page::request("127.0.0.1:7002", "GET /", &[]).0), 200);
     succeeds(lan.host(0).chat("ann"), &["send", "general", "--wait", "1", "good morning"]);
 
     let removed = service("remove");
@@ -342,7 +341,7 @@ fn shares_a_team_whichever_build_owns_it() {
             owner.ask(&format!("/team hide {GENERAL} --id {id}"), "team_changed");
             owner.say("tidied up");
             member.wait_text("tidied up");
-            distchat_tests::helpers::wait::wait_complete(member);
+            helpers::wait::settle(&[member]);
         }
         assert!(!is_on_disk(eve.launch(), "swordfish"));
     }
@@ -401,13 +400,13 @@ fn release_without_teams_gets_nothing_of_one_by_invitation_export_or_link() {
         assert!(matches!(finished.code, Some(1..=9)) && !is_on_disk(&bob, "swordfish"), "{finished:?}");
     }
 
-    distchat_tests::helpers::devices::link(ann.launch(), &laptop);
+    helpers::devices::link(ann.launch(), &laptop);
     let laptop = laptop.start();
     ann.ask("/team room acme/dev", "joined");
     ann.say_and_wait("swordfish");
     ann.ask("/private own", "joined");
     ann.say("for both devices");
-    distchat_tests::helpers::wait::eventually("the device follows", || is_on_disk(laptop.launch(), "for both devices"));
+    helpers::wait::eventually("the device follows", || is_on_disk(laptop.launch(), "for both devices"));
     assert!(!is_on_disk(laptop.launch(), "swordfish"));
 }
 
@@ -427,9 +426,9 @@ fn release_without_teams_attaches_to_a_daemon_with_teams() {
     let lines = released.clone().room("general").start();
     let screen = sit(released.clone().room("general"), SIZE);
     screen.wait_text("1 peer · in sync");
-    distchat_tests::helpers::team::create_team(&[&bob], "");
+    helpers::team::create_team(&[&bob], "");
     bob.ask(&format!("/team invite acme {}", daemon.author()), "team_invitation_sent");
-    succeeds(this.clone(), &["accept", &distchat_tests::helpers::team::invite(&bob)]);
+    succeeds(this.clone(), &["accept", &helpers::team::invite(&bob)]);
     succeeds(machine.chat("bob"), &["send", "acme/general", "--wait", "1", "lunch is swordfish"]);
 
     succeeds(released.clone(), &["send", "general", "lunch is at noon"]);

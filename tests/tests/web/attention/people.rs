@@ -1,7 +1,5 @@
 //! Inviting, verifying, muting, blocking and removing people.
 
-use std::io::Read;
-
 use distchat_tests::{
     Machine,
     helpers::{command::author, wait::wait_event},

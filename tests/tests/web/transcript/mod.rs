@@ -1,7 +1,6 @@
-//! The page on a busy day.
+//! The transcript and the thread panel: what they show, and where a reply goes.
 
 mod fold;
-mod link;
 mod look;
 mod panel;
 mod react;
