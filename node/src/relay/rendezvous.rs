@@ -6,7 +6,7 @@
 //! A node's *group* is itself and the nodes that have a tag in common with it. A stranger has none.
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     time::{Duration, Instant},
 };
 
@@ -36,7 +36,7 @@ pub(super) struct Connection {
 #[derive(Default)]
 pub(super) struct Rendezvous {
     nodes: SortedMap<PeerId, ConnectedNode>,
-    by_tag: SortedMap<Tag, BTreeSet<PeerId>>,
+    by_tag: BTreeMap<Tag, BTreeSet<PeerId>>,
     /// The nodes whose peers or own addresses have changed.
     changed: BTreeSet<PeerId>,
 }

@@ -1,7 +1,7 @@
 //! The relay's task. It owns the swarm, and never waits for the disk.
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -70,7 +70,7 @@ pub(super) struct Server {
     /// Each node's open `Request::Wait`, and when it came. It is answered once there is news, or after [`LONGEST_WAIT`].
     waiting: SortedMap<PeerId, (Instant, Channel)>,
     /// The number of circuits from one node to another. It keeps the metrics right if libp2p reports an end twice.
-    circuits: SortedMap<(PeerId, PeerId), u64>,
+    circuits: BTreeMap<(PeerId, PeerId), u64>,
     disk_jobs: FuturesUnordered<BoxFuture<'static, DiskResult>>,
     file_jobs: FuturesUnordered<BoxFuture<'static, DiskResult>>,
     /// Limits the parts that are sent. The transport limits only what is received.
@@ -130,7 +130,7 @@ impl Server {
             rendezvous: Rendezvous::default(),
             served,
             waiting: SortedMap::new(),
-            circuits: SortedMap::new(),
+            circuits: BTreeMap::new(),
             disk_jobs: FuturesUnordered::new(),
             file_jobs: FuturesUnordered::new(),
             fetch_bandwidth,

@@ -1,8 +1,8 @@
 //! A map in a sorted vector, for tables of peers, connections, teams and rooms.
 //!
 //! It has the methods and the order of a `BTreeMap`, and the same encoding. But each kind of `BTreeMap` makes the compiler
-//! generate about a hundred functions, and the node has many kinds. Inserting and removing take linear time, so a table of
-//! messages or authors, which may have any size, is a `BTreeMap`.
+//! generate about a hundred functions, and the node has many kinds. Inserting and removing take linear time, so a table that
+//! may grow far beyond ten thousand entries, such as one of messages, authors or a relay's tags, is a `BTreeMap`.
 
 use std::{borrow::Borrow, fmt, marker::PhantomData, mem, slice, vec};
 
@@ -228,6 +228,9 @@ impl<K: Ord, V> Extend<(K, V)> for SortedMap<K, V> {
 
 impl<K: Ord, V> FromIterator<(K, V)> for SortedMap<K, V> {
     fn from_iter<I: IntoIterator<Item = (K, V)>>(entries: I) -> Self {
+        let mut entries: Vec<(K, V)> = entries.into_iter().collect();
+        // In sorted order, each entry is inserted at the end. Of equal keys the last wins, so the sort must be stable.
+        entries.sort_by(|(one, _), (other, _)| one.cmp(other));
         let mut map = Self::new();
         map.extend(entries);
         map

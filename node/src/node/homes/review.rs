@@ -9,7 +9,7 @@
 //! The *guard* is the user's setting `--guard`. It is *undecided* while they have chosen neither `on` nor `off`.
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     sync::Arc,
     time::{Duration, Instant, SystemTime},
 };
@@ -55,7 +55,7 @@ pub(super) struct Review {
     pub(super) unplaced: Vec<ArrivalRoute>,
     pub(super) rules: Rules,
     locations: SortedMap<PeerId, KnownLocation>,
-    pub(super) held: SortedMap<(Topic, PeerId), Held>,
+    pub(super) held: BTreeMap<(Topic, PeerId), Held>,
     /// The rooms and networks for which held peers were reported in this run.
     reported: BTreeSet<(Topic, NetworkId)>,
     /// The rooms and networks for which the user was warned that strangers enter.
@@ -189,7 +189,7 @@ impl Review {
         let connected: BTreeSet<PeerId> = homes.network.peers().into_iter().map(|(peer, _)| peer).collect();
         self.locations.retain(|peer, _| connected.contains(peer));
         let mut is_unresolved = false;
-        let mut all_held = SortedMap::new();
+        let mut all_held = BTreeMap::new();
         for candidate in candidates {
             let peer = candidate.peer;
             if !connected.contains(&peer) {
