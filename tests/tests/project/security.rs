@@ -50,7 +50,8 @@ fn variants_exist_and_hold_no_claim_or_promise() {
         let (path, name) = source(test);
         let source = fs::read_to_string(&path).unwrap_or_default();
         assert!(source.contains(&format!("fn {name}(")), "there is no test {test}");
-        let is_promise = test.starts_with("release::") || test.starts_with("snapshots::");
+        let is_promise =
+            ["release::", "snapshots::", "_of_the_preview", "older_profile"].iter().any(|mark| test.contains(mark));
         let is_claim = claims.contains(&format!("`{test}`"));
         assert!(!is_promise && !is_claim, "`.ci/run` must keep {test}");
     }
