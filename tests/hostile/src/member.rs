@@ -179,7 +179,7 @@ impl Member {
     }
 
     /// Returns what an honest author writes first: a name, and then these texts.
-    pub fn introduction(&self, time: Timestamp, nick: &str, texts: &[&str]) -> Vec<Message> {
+    pub fn introduction(&self, time: Timestamp, nick: &str, texts: &[String]) -> Vec<Message> {
         let name = Draft {
             room: self.room,
             seq: 0,
@@ -191,7 +191,7 @@ impl Member {
         };
         let mut chain = vec![name.sign(&self.keys).expect("it is well-formed")];
         for text in texts {
-            chain.push(self.message(chain.last(), time, text.to_string(), &self.keys));
+            chain.push(self.message(chain.last(), time, text.clone(), &self.keys));
         }
         chain
     }

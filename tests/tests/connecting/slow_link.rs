@@ -2,7 +2,7 @@
 
 use distchat_tests::{
     PATIENCE,
-    helpers::wait::{ask_until, settle, wait_reported},
+    helpers::wait::{settle, wait_reported},
     is, is_message, skip,
 };
 

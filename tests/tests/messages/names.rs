@@ -1,4 +1,4 @@
-//! A message that overtakes its author's name.
+//! Messages that overtake their author's name.
 
 use std::{
     future::pending,
@@ -14,14 +14,20 @@ use distchat_tests::{
 };
 use futures::AsyncWriteExt;
 
+/// An author's first texts. Each is the sequence number of its message.
+fn texts(count: usize) -> Vec<String> {
+    (1..=count).map(|seq| seq.to_string()).collect()
+}
+
 /// Gossips Bob's messages with these sequence numbers, in one frame each. His name has number 0.
-fn gossip_in_order(to: &Chat, order: &'static [usize]) -> impl Future<Output = ()> + use<> {
+fn gossip_in_order(to: &Chat, order: Vec<usize>) -> impl Future<Output = ()> + use<> {
     let node = tcp_address(to);
     async move {
         let room = RoomId::of(&RoomName::parse("general").unwrap());
         let bob = Member::of(node, room).await.unwrap();
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
-        let chain = bob.introduction(Timestamp::from_millis(now.as_millis() as u64), "bob", &["one", "two"]);
+        let time = Timestamp::from_millis(now.as_millis() as u64);
+        let chain = bob.introduction(time, "bob", &texts(order.len()));
         let frames = order.iter().flat_map(|seq| Rpc::default().say(&room, chain[*seq].bytes()).bytes());
         let frames: Vec<u8> = frames.collect();
         let mut gossip = bob.gossip().await.unwrap();
@@ -42,10 +48,10 @@ fn shown(chat: &Chat) -> Vec<String> {
 fn message_waits_for_its_authors_name() {
     let machine = Machine::loopback();
     let ann = machine.chat("ann").room("general").start();
-    meanwhile(gossip_in_order(&ann, &[1, 0, 2]), || {
-        assert_eq!(ann.wait_text("one").nick, "bob");
-        assert_eq!(ann.wait_text("two").nick, "bob");
-        assert_eq!(shown(&ann), ["one", "two"]);
+    meanwhile(gossip_in_order(&ann, vec![1, 0, 2]), || {
+        assert_eq!(ann.wait_text("1").nick, "bob");
+        assert_eq!(ann.wait_text("2").nick, "bob");
+        assert_eq!(shown(&ann), texts(2));
     });
 }
 
@@ -53,9 +59,39 @@ fn message_waits_for_its_authors_name() {
 fn message_is_shown_even_if_the_name_never_comes() {
     let machine = Machine::loopback();
     let ann = machine.chat("ann").room("general").start();
-    meanwhile(gossip_in_order(&ann, &[1, 2]), || {
-        let last = ann.wait_text("two");
+    meanwhile(gossip_in_order(&ann, vec![1, 2]), || {
+        let last = ann.wait_text("2");
         assert!(last.author.starts_with(&last.nick), "{last:?}");
-        assert_eq!(shown(&ann), ["one", "two"]);
+        assert_eq!(shown(&ann), texts(2));
     });
+}
+
+#[test]
+fn more_messages_than_can_wait_keep_their_order() {
+    const COUNT: usize = 40;
+    let machine = Machine::loopback();
+    let ann = machine.chat("ann").room("general").start();
+    meanwhile(gossip_in_order(&ann, (1..=COUNT).collect()), || {
+        for text in texts(COUNT) {
+            ann.wait_text(&text);
+        }
+        assert_eq!(shown(&ann), texts(COUNT));
+    });
+}
+
+#[test]
+fn newcomer_gets_a_history_of_several_pages_with_its_names() {
+    const COUNT: usize = 200;
+    let machine = Machine::loopback();
+    let ann = machine.chat("ann").room("general").start();
+    for text in texts(COUNT) {
+        ann.say(&text);
+    }
+    ann.wait_text(&COUNT.to_string());
+
+    let bob = machine.chat("bob").room("general").start();
+    for text in texts(COUNT) {
+        assert_eq!(bob.wait_text(&text).nick, "ann", "message {text}");
+    }
+    assert_eq!(shown(&bob).len(), COUNT);
 }

@@ -146,6 +146,12 @@ impl View {
         self.display_name(author, self.names.get(author).and_then(|names| names.range(..=at).next_back()))
     }
 
+    /// Whether the author has a name at this place in the transcript.
+    pub(in crate::room) fn has_name(&self, author: &AuthorId, at: &Key) -> bool {
+        let oldest = self.names.get(author).and_then(BTreeMap::first_key_value);
+        oldest.is_some_and(|(from, _)| from <= at)
+    }
+
     /// The author's current name, and whether it may be mistaken for another author's.
     pub(in crate::room) fn nick_now(&self, author: &AuthorId) -> (String, bool) {
         self.display_name(author, self.names.get(author).and_then(BTreeMap::last_key_value))

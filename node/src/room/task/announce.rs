@@ -1,16 +1,75 @@
 //! Reporting to users what is on disk.
 
-use distchat_crdt::{Key, Timestamp};
+use distchat_crdt::{Key, Message, Timestamp, sync::Peer};
 
 use super::RoomTask;
 use crate::{
-    model::{event::Event, update::Update},
+    model::{event::Event, kinds::KindRole, update::Update},
     room::{RoomFailure, lines::reader::LineReader, slot::Unannounced},
 };
 
 impl RoomTask {
+    /// Reports a commit that has reached the disk, now or once it has its names. `from` is the peer that has sent it.
+    pub(super) async fn on_stored(&mut self, messages: &[Message], from: Option<Peer>) -> Result<(), RoomFailure> {
+        self.name_wait.add(messages);
+        match from {
+            Some(_) => self.announce_named().await,
+            // What the user has posted or imported never waits, and commits are reported in their order.
+            None => self.announce_all().await,
+        }
+    }
+
+    /// Reports the commits on disk, up to the first that waits for a name.
+    pub(super) async fn announce_named(&mut self) -> Result<(), RoomFailure> {
+        while !self.name_wait.is_empty() {
+            let is_name_awaited = self.has_just_met() && self.oldest_commit_lacks_name();
+            if is_name_awaited && self.name_wait.may_go_on(self.replica.sync_state()) {
+                break;
+            }
+            self.announce_oldest().await?;
+        }
+        Ok(())
+    }
+
+    /// Reports all commits on disk.
+    pub(super) async fn announce_all(&mut self) -> Result<(), RoomFailure> {
+        while !self.name_wait.is_empty() {
+            self.announce_oldest().await?;
+        }
+        Ok(())
+    }
+
+    /// Takes in the names of a commit from a peer before it is reported, because earlier commits may wait for them.
+    pub(super) fn note_names(&mut self, messages: &[Message]) {
+        if !self.has_just_met() {
+            return;
+        }
+        for message in messages {
+            let is_name = matches!(KindRole::of(message.kind()), KindRole::Name);
+            if is_name && self.slot.access.admits(&message.author()) {
+                self.feed.view.rename(message.author(), message.key(), message.body());
+            }
+        }
+    }
+
+    /// Whether the room has peers, but is in sync with none of them yet.
+    fn has_just_met(&self) -> bool {
+        self.synced.is_empty() && self.replica.peers().next().is_some()
+    }
+
+    /// Whether the oldest commit has a line without a name, which may be among its author's missing messages.
+    fn oldest_commit_lacks_name(&self) -> bool {
+        let Some(oldest) = self.slot.oldest_unannounced() else { return false };
+        let mut lines = oldest.commit.messages.iter().filter(|message| KindRole::of(message.kind()).is_line());
+        lines.any(|line| {
+            let author = line.author();
+            !self.feed.view.has_name(&author, &line.key()) && self.replica.room().missing_by(&author) > 0
+        })
+    }
+
     /// Reports the messages of the oldest commit, which is on disk, to users.
-    pub(super) async fn announce(&mut self) -> Result<(), RoomFailure> {
+    async fn announce_oldest(&mut self) -> Result<(), RoomFailure> {
+        self.name_wait.remove_oldest();
         let Some(unannounced) = self.slot.oldest_unannounced() else { return Ok(()) };
         self.report(&unannounced).await?;
         for message in &unannounced.commit.messages {

@@ -66,6 +66,8 @@ impl RoomTask {
             }
             RoomCommand::Lines { page, detail, reply } => {
                 self.handle_written().await?;
+                // Otherwise the caller would get a waiting line twice: now, and when it is reported.
+                self.announce_all().await?;
                 let reader = self.reader();
                 let lines = Box::pin(reader.page(&self.feed.view, page, detail)).await;
                 reply.send(lines.map_err(RoomError::from)).ok();

@@ -41,6 +41,9 @@ impl RoomTask {
         let arrived_ms = self.shared.now().wall_ms;
         self.activity.note_commit();
         self.stay_hidden_if_silent(&commit.messages);
+        if !is_posted_here {
+            self.note_names(&commit.messages);
+        }
         let commit = Arc::new(commit);
         self.pause.add_size(&commit.messages, own);
 

@@ -14,7 +14,7 @@ use crate::net::GossipTicket;
 
 /// How long a frame waits at most. gossipsub forgets it after two or three seconds, and could not forward it then.
 const MAX_WAIT: Duration = Duration::from_secs(1);
-/// How many frames wait at most. Further ones are merged at once.
+/// How many frames wait at most. A further one ends the wait of the oldest.
 const MAX_FRAMES: usize = 16;
 
 /// A gossip frame that has not been merged yet.
@@ -47,8 +47,7 @@ pub(super) struct EarlyFrames(VecDeque<(Frame, Instant)>);
 impl EarlyFrames {
     /// Keeps a frame if it is early. Otherwise returns it.
     pub(super) fn hold(&mut self, frame: Frame, room: &Room) -> Option<Frame> {
-        let has_space = self.0.len() < MAX_FRAMES;
-        if !has_space || !frame.is_early(room) {
+        if !frame.is_early(room) {
             return Some(frame);
         }
         self.0.push_back((frame, Instant::now() + MAX_WAIT));
@@ -57,10 +56,16 @@ impl EarlyFrames {
 
     /// Returns the oldest frame that need not wait any longer.
     pub(super) fn release(&mut self, room: &Room) -> Option<Frame> {
+        let is_overfull = self.0.len() > MAX_FRAMES;
         let is_due = |(frame, until): &(Frame, Instant)| frame.is_author_known(room) || *until <= Instant::now();
-        let position = self.0.iter().position(is_due)?;
+        let position = if is_overfull { 0 } else { self.0.iter().position(is_due)? };
         let (frame, _) = self.0.remove(position)?;
         Some(frame)
+    }
+
+    /// Removes all frames.
+    pub(super) fn take_all(&mut self) -> impl Iterator<Item = Frame> {
+        self.0.drain(..).map(|(frame, _)| frame)
     }
 
     /// When the oldest frame has waited long enough. `None` if no frame waits.

@@ -18,6 +18,7 @@ use super::{
     activity::Activity,
     commits::{Commits, Written},
     early_frames::EarlyFrames,
+    name_wait::NameWait,
     pausing::Pause,
     peer_of,
     posts::PostQueue,
@@ -62,6 +63,7 @@ impl RoomTask {
             posts: PostQueue::default(),
             replica,
             commits,
+            name_wait: NameWait::default(),
             feed: Feed { view, newest_referred_key: None, late: LateLines::default() },
             tickets: Tickets::default(),
             early_frames: EarlyFrames::default(),
@@ -107,6 +109,7 @@ impl RoomTask {
     pub(super) fn sleeps_at(&self) -> Option<Instant> {
         let nobody_waits = self.tickets.nobody_waits()
             && self.commits.nobody_waits()
+            && self.name_wait.is_empty()
             && self.early_frames.deadline().is_none()
             && self.reads.is_empty()
             && self.posts.is_empty();
@@ -145,11 +148,15 @@ impl RoomTask {
             self.handle_command(*command).await?;
         }
         self.post_queued().await?;
+        for frame in self.early_frames.take_all() {
+            self.shared.network.drop_unread(frame.ticket);
+        }
 
         let last = self.commits.last();
         let settled = store_progress.wait_for(|written| written.through >= last || written.failed.is_some()).await;
         let settled = settled.map(|written| written.clone()).unwrap_or_default();
-        self.on_written(&settled).await
+        self.on_written(&settled).await?;
+        self.announce_all().await
     }
 }
 

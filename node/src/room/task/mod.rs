@@ -20,6 +20,7 @@ mod conversation;
 mod early_frames;
 mod lifecycle;
 mod members;
+mod name_wait;
 mod pausing;
 mod peers;
 mod posters;
@@ -43,6 +44,7 @@ use self::{
     activity::Activity,
     commits::{Commits, Written},
     early_frames::EarlyFrames,
+    name_wait::NameWait,
     pausing::Pause,
     posters::Posters,
     posts::PostQueue,
@@ -73,6 +75,8 @@ pub(super) struct RoomTask {
     replica: Replica,
     /// Merged messages on their way to the disk.
     commits: Commits,
+    /// Stored messages that wait for their authors' names.
+    name_wait: NameWait,
     /// Turns stored messages into updates for subscribers.
     feed: Feed,
 
@@ -126,8 +130,9 @@ pub(crate) async fn run(slot: Arc<Slot>, shared: Arc<RoomContext>) -> Result<(),
             Some(input) = mailbox.inputs.recv(), if !task.has_disk_backlog() => task.handle_peer_input(input).await?,
             // A timer of the replica is due, for example for a round of anti-entropy.
             () = sleep_until(next_tick) => task.tick().await?,
-            // A gossip frame has waited long enough. `merge_early_frames`, below, acts on that.
+            // Messages have waited long enough for their authors' names. They are merged or reported below.
             () = sleep_until(task.early_frames.deadline()) => {}
+            () = sleep_until(task.name_wait.deadline()) => {}
 
             // The task ends when the room is idle, its history is damaged, or it is stopped.
             () = sleep_until(sleeps_at) => {
@@ -154,6 +159,7 @@ pub(crate) async fn run(slot: Arc<Slot>, shared: Arc<RoomContext>) -> Result<(),
         task.update_pause().await?;
         task.drain(mailbox).await?;
         task.merge_early_frames().await?;
+        task.announce_named().await?;
         let has_posts = !task.posts.is_empty();
         task.post_queued().await?;
         task.show_status();
@@ -209,7 +215,7 @@ impl RoomTask {
             match output {
                 // Store new messages. Once they are on disk, tell subscribers and peers.
                 Output::Commit { number, commit } => self.commit(number, commit, posters.as_deref_mut()).await?,
-                Output::Stored { .. } => self.announce().await?,
+                Output::Stored { messages, from } => self.on_stored(&messages, from).await?,
                 Output::Publish { frame } => self.publish(&frame),
 
                 // Anti-entropy: compare the room with a peer's, and transfer the difference.
@@ -227,7 +233,8 @@ impl RoomTask {
                 // Report progress to users.
                 Output::Entered { peer, author } => self.report_entered(&peer, author),
                 Output::Synced { peer, received, sent, fingerprint } => {
-                    self.report_synced(&peer, received, sent, fingerprint)
+                    self.announce_all().await?;
+                    self.report_synced(&peer, received, sent, fingerprint);
                 }
                 // A peer has stored the own posts up to one of them.
                 Output::Receipt { author, through } => self.report_receipt(author, through),

@@ -98,6 +98,7 @@ impl RoomTask {
     /// Ends a catch-up, and reports that a peer holds the same messages.
     pub(super) fn report_synced(&mut self, peer: &Peer, received: u64, sent: u64, mut fingerprint: Fingerprint) {
         self.end_catch_up();
+        self.name_wait.renew();
         let previous = self.synced.insert(peer.clone(), fingerprint);
         // Sync rounds never end, so users are only told what is new.
         let is_news = received + sent > 0 || previous != Some(fingerprint);

@@ -1,4 +1,4 @@
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use super::{PeriodId, pool::MAX_OPEN};
 use crate::{Node, Page, Post};
@@ -34,11 +34,15 @@ async fn more_periods_than_places_keep_their_lines_and_wait_for_a_moved_folder()
     }
     for room in &rooms {
         let post = Post::text("three");
-        let deadline = Instant::now() + Duration::from_secs(60);
-        while let Err(error) = room.post(&post).await {
-            assert!(Instant::now() < deadline, "{} does not resume: {error}", room.name());
-            tokio::time::sleep(Duration::from_millis(50)).await;
-        }
+        let mut refusal = None;
+        let posting = async {
+            while let Err(error) = room.post(&post).await {
+                refusal = Some(error);
+                tokio::time::sleep(Duration::from_millis(50)).await;
+            }
+        };
+        let posted = tokio::time::timeout(Duration::from_secs(60), posting).await;
+        assert!(posted.is_ok(), "{} does not resume; its last refusal: {refusal:?}", room.name());
     }
     node.shutdown().await;
 
