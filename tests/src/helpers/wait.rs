@@ -52,18 +52,27 @@ pub fn eventually(what: &str, mut is_so: impl FnMut() -> bool) {
 /// Waits until these chats hold the same messages in their current rooms, and all that came before those, such as their
 /// authors' names. Returns the room's fingerprint.
 pub fn settle(chats: &[&Chat]) -> Fingerprint {
+    wait_equal(chats, |held| held.missing == 0)
+}
+
+/// Like [`settle`], for a room in which a hostile peer may have referred to messages that never arrive.
+pub fn settle_with_holes(chats: &[&Chat]) -> Fingerprint {
+    wait_equal(chats, |_| true)
+}
+
+fn wait_equal(chats: &[&Chat], is_wanted: fn(&Fingerprint) -> bool) -> Fingerprint {
     let deadline = Instant::now() + PATIENCE;
+    let first = chats[0];
     loop {
-        let mark = chats[0].mark();
         let mut held: Vec<Fingerprint> = chats.iter().map(|chat| chat.fingerprint()).collect();
         let are_equal = held.iter().all(|each| *each == held[0]);
-        if are_equal && held[0].missing == 0 {
+        if are_equal && is_wanted(&held[0]) {
             return held.swap_remove(0);
         }
         if Instant::now() > deadline {
-            chats[0].fail(&format!("the chats do not settle: {held:?}"));
+            first.fail(&format!("the chats do not settle: {held:?}"));
         }
-        chats[0].pause(mark, Duration::from_millis(100));
+        first.pause(first.mark(), Duration::from_millis(100));
     }
 }
 

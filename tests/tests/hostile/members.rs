@@ -17,7 +17,7 @@ use distchat_tests::{
     helpers::{
         chats::{heavy, pair, tcp_address},
         hostile::{meanwhile, run_hostile},
-        wait::{eventually, settle},
+        wait::{eventually, settle_with_holes},
     },
     is, is_room,
 };
@@ -101,7 +101,7 @@ fn flooding_member_is_throttled_then_banned() {
     // Messages on their way to others, and those that gossipsub keeps for peers that have missed them, add up to some
     // seconds of what the node accepts.
     memory.peak_is_within(10 * GROWTH);
-    settle(&[&ann, &bob]);
+    settle_with_holes(&[&ann, &bob]);
 }
 
 /// A paused room does not read gossip, so it cannot know whether that was worth sending. Refusing the sender would cut it
@@ -211,5 +211,5 @@ fn replayed_gossip_is_not_forwarded() {
     });
     memory.peak_is_within(GROWTH);
     talk(&bob, &ann, "afterwards", 100);
-    settle(&[&ann, &bob]);
+    settle_with_holes(&[&ann, &bob]);
 }

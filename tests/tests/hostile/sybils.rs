@@ -12,7 +12,7 @@ use distchat_tests::{
     helpers::{
         chats::{heavy, tcp_address},
         hostile::{meanwhile, meanwhile_on},
-        wait::settle,
+        wait::settle_with_holes,
     },
     skip,
 };
@@ -74,11 +74,11 @@ fn honest_peer_syncs_among_a_thousand_sybils() {
         bob.say("said before anybody was met");
         ann.wait_text("said before anybody was met");
         talk(&ann, &bob, "and back", 100);
-        settle(&[&ann, &bob]);
+        settle_with_holes(&[&ann, &bob]);
         wait_connections("have tried", &tried, ALL);
         eprintln!("{entered:?} of {tried:?} have entered");
         talk(&bob, &ann, "among all of them", 100);
-        settle(&[&ann, &bob]);
+        settle_with_holes(&[&ann, &bob]);
     });
 }
 
@@ -104,11 +104,11 @@ fn newcomer_syncs_on_a_lan_of_a_thousand_sybils() {
         wait_connections("have entered", &entered, ALL / 2);
         bob.restart();
         ann.wait_text("said alone 299");
-        settle(&[&ann, &bob]);
+        settle_with_holes(&[&ann, &bob]);
         talk(&bob, &ann, "during the siege", 200);
         wait_connections("have tried", &tried, ALL);
         eprintln!("{entered:?} of {tried:?} have entered");
         talk(&ann, &bob, "among all of them", 100);
-        settle(&[&ann, &bob]);
+        settle_with_holes(&[&ann, &bob]);
     });
 }
