@@ -41,6 +41,16 @@ pub(super) fn fetch_texts(reader: &Launch, room: &str) -> Vec<String> {
 }
 
 #[test]
+fn newcomer_joins_while_the_admin_is_away() {
+    let relay = LocalRelay::start();
+    let [ann, bob] = ["ann", "bob"].map(|name| patient(&remote(name)));
+    run(&ann, &["team", "create", "acme", "--via", &relay.address]);
+    leave_request(&bob, &invite(&ann));
+    run(&ann, &["send", GENERAL, "welcome"]);
+    assert_eq!(fetch_texts(&bob, GENERAL), ["welcome"]);
+}
+
+#[test]
 #[ignore = "slow"]
 fn newcomer_gets_all_kinds_of_rooms_by_commands_alone() {
     let relay = LocalRelay::start();
