@@ -3,16 +3,18 @@
 use std::time::Duration;
 
 use crossterm::event::Event;
-use distchat_client::files::deposit::AwaitedDeposits;
-use distchat_client::memory::{Memory, MemoryWriter};
-use distchat_client::notify::desktop::{Desktop, Notify};
-use distchat_client::outbox::{Finished, Outbox};
-use distchat_client::policy::Policy;
-use distchat_client::private::via::mailbox;
+use distchat_client::base::clock;
+use distchat_client::base::memory::{Memory, MemoryWriter};
+use distchat_client::base::system::signals::Signals;
+use distchat_client::execute::outbox::{Finished, Outbox};
+use distchat_client::execute::session;
+use distchat_client::features::files::deposit::AwaitedDeposits;
+use distchat_client::features::nearby;
+use distchat_client::features::notify::desktop::{Desktop, Notify};
+use distchat_client::features::private::via::mailbox;
+use distchat_client::model::policy::Policy;
+use distchat_client::model::view::View;
 use distchat_client::rpc::{Client, Events, Notification};
-use distchat_client::system::signals::Signals;
-use distchat_client::view::View;
-use distchat_client::{clock, nearby, session};
 use distchat_node::Key;
 use futures::future::{BoxFuture, OptionFuture};
 use futures::stream::FuturesUnordered;

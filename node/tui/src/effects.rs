@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use distchat_client::devices::old_key;
-use distchat_client::execute::Outcome;
-use distchat_client::files::paths;
+use distchat_client::execute::{Outcome, session};
+use distchat_client::features::devices::old_key;
+use distchat_client::features::files::paths;
+use distchat_client::features::{nearby, search};
 use distchat_client::rpc::{Client, Problem};
-use distchat_client::{nearby, search, session};
 use distchat_node::{Key, Page, RoomError, RoomName, Thread, ThreadPage};
 
 use super::app::IoRequest;

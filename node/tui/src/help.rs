@@ -1,6 +1,6 @@
 //! What `F1` shows. Its first page has what a new user needs.
 
-use distchat_client::slash::{COMMANDS, Slash};
+use distchat_client::execute::slash::{COMMANDS, Slash};
 
 /// The commands that come before the keys.
 const FIRST_COMMANDS: [&str; 4] = ["/nick", "/join", "/msg", "/quit"];

@@ -33,13 +33,13 @@ mod thread_view;
 mod transcript;
 mod wrap;
 
-use distchat_client::clock::{self, Clock};
-use distchat_client::exit::Failure;
-use distchat_client::memory::Memory;
-use distchat_client::notify::desktop::Notify;
+use distchat_client::base::clock::{self, Clock};
+use distchat_client::base::memory::Memory;
+use distchat_client::base::system::signals::Signals;
+use distchat_client::execute::session;
+use distchat_client::features::notify::desktop::Notify;
 use distchat_client::rpc::Client;
-use distchat_client::session;
-use distchat_client::system::signals::Signals;
+use distchat_client::rpc::exit::Failure;
 use tokio::sync::mpsc;
 
 use self::app::App;
@@ -78,7 +78,7 @@ pub async fn run(
         options.theme = ThemeChoice::None;
     }
     let mut app = App::new(node.author(), Theme::new(options.theme), Clock::local(), clock::now_millis());
-    app.hints.login = distchat_client::profile::login_name();
+    app.hints.login = distchat_client::execute::profile::login_name();
     app.hints.second_window = options.session.second_window.take();
     // `attached` says that another program runs the node. A second window has its own hint for that.
     let is_first_window = app.hints.second_window.is_none();

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 
 use distchat_client::execute::inbox;
-use distchat_client::files;
-use distchat_client::files::report::FileReport;
-use distchat_client::files::transfers::LISTED;
-use distchat_client::question::addressee;
+use distchat_client::execute::transfers::LISTED;
+use distchat_client::features::files;
+use distchat_client::features::files::report::FileReport;
+use distchat_client::features::search::{self, Results};
+use distchat_client::features::team::report;
+use distchat_client::model::question::addressee;
+use distchat_client::model::view::inbox::cards;
 use distchat_client::rpc::{Client, MEMBERS, Problem};
-use distchat_client::search::{self, Results};
-use distchat_client::team::report;
-use distchat_client::view::inbox::cards;
 use distchat_node::{
     AuthorId, Contact, InboxCards, Invitation, Line, Page, PrivateTeamRoom, RoomError, RoomName, Standing, Team,
 };

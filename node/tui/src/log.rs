@@ -7,7 +7,7 @@ use std::fs::{File, Metadata};
 use std::io::{BufWriter, Write};
 use std::path::{Path, PathBuf};
 
-use distchat_client::stdio::output::Pipe;
+use distchat_client::base::stdio::output::Pipe;
 
 const NAME: &str = "distchat.log";
 /// The name of the previous file.
@@ -126,7 +126,7 @@ fn is_same_file(_: &Metadata, other: &Metadata) -> bool {
 }
 
 fn append(path: &Path) -> std::io::Result<File> {
-    distchat_client::system::owner_only::file().append(true).open(path)
+    distchat_client::base::system::owner_only::file().append(true).open(path)
 }
 
 #[cfg(test)]

@@ -2,8 +2,8 @@
 
 use std::collections::VecDeque;
 
+use distchat_client::model::view::inbox::mark_card;
 use distchat_client::rpc::{Client, Problem};
-use distchat_client::view::inbox::mark_card;
 use distchat_node::{Key, RoomName, ThreadLevel};
 
 /// How many marks may wait. Further ones are refused.

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use distchat_client::escape::visible;
+use distchat_client::base::escape::visible;
 use distchat_node::RoomName;
 
 /// How many notices are kept.

@@ -3,9 +3,9 @@
 use std::io::Write;
 use std::time::Duration;
 
-use distchat_client::escape::visible;
-use distchat_client::files::deposit::{self, words};
-use distchat_client::report::Report;
+use distchat_client::base::escape::visible;
+use distchat_client::features::files::deposit::{self, words};
+use distchat_client::model::report::Report;
 use distchat_client::rpc::Client;
 use tokio::time::timeout;
 

@@ -3,8 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use distchat_client::memory::Memory;
-use distchat_client::slash::has_secret;
+use distchat_client::base::memory::Memory;
+use distchat_client::execute::slash::has_secret;
 use distchat_node::{Key, ProfileState, RoomName};
 
 use super::input::Input;

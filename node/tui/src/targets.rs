@@ -3,9 +3,9 @@
 
 use std::sync::Arc;
 
-use distchat_client::command::KEY_CHOSEN_LATER;
+use distchat_client::execute::slash::Slash;
 use distchat_client::execute::target::DefaultTarget;
-use distchat_client::slash::Slash;
+use distchat_client::model::command::KEY_CHOSEN_LATER;
 use distchat_node::{Line, Post};
 
 use super::transcript::Transcript;

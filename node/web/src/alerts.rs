@@ -1,18 +1,19 @@
 //! What the owner should know or decide: the node's alerts, requests and invitations.
 
-use distchat_client::private::report::{destination, moved_on, nick};
-use distchat_client::private::{self, via};
-use distchat_client::question::alert;
+use distchat_client::base::clock;
+use distchat_client::features::private::report::{destination, moved_on, nick};
+use distchat_client::features::private::{self, via};
+use distchat_client::model::question::alert;
+use distchat_client::model::report;
 use distchat_client::rpc::{Client, Problem, operations};
-use distchat_client::{clock, report};
 use distchat_node::{AuthorId, Key, Page, RoomName};
 use serde::Serialize;
 
-use super::Web;
 use super::access::User;
 use super::calls::Caller;
 use super::lines::escaped;
 use super::submit::Button;
+use super::{Web, compat};
 
 /// How many lines that are dated in the future are counted.
 const MAX_FUTURE_LINES: usize = 200;
@@ -39,11 +40,15 @@ struct Choice {
 impl From<alert::Alert> for Alert {
     fn from(alert: alert::Alert) -> Self {
         let mut choices = Vec::new();
-        for answer in alert.question().answers {
-            match Button::for_answer(answer.command) {
-                Some(button) => choices.push(Choice { label: escaped(&answer.label), button }),
-                None => tracing::error!(alert.title, "the page has no button for an answer to this alert"),
-            }
+        let mut answers = Vec::new();
+        for answer in alert.answers {
+            let label = escaped(&answer.full_label());
+            let Some(button) = Button::for_answer(answer.command) else {
+                tracing::error!(alert.title, "the page has no button for an answer to this alert");
+                continue;
+            };
+            answers.extend(compat::line_of_answer(&button).map(|line| (label.clone(), line)));
+            choices.push(Choice { label, button });
         }
         Self {
             room: alert.room,
@@ -51,7 +56,7 @@ impl From<alert::Alert> for Alert {
             summary: escaped(&alert.summary),
             text: alert.text.lines().map(escaped).collect(),
             choices,
-            answers: alert.answers.into_iter().map(|(label, line)| (escaped(&label), line)).collect(),
+            answers,
             is_new: alert.is_new,
         }
     }

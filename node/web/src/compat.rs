@@ -1,17 +1,19 @@
-//! The calls that only a page of the 0.5 preview makes. It may still be open, or have left posts in the browser.
+//! What only pages of earlier releases need. One may still be open, or have left posts in the browser.
+//!
+//! The calls are those of the 0.5 preview.
 
-use distchat_client::command::Command;
 use distchat_client::execute::ExecutionContext;
-use distchat_client::policy::Asking;
+use distchat_client::execute::slash::{self, ParsedLine};
+use distchat_client::model::command::Command;
+use distchat_client::model::policy::Asking;
 use distchat_client::rpc::{Problem, operations};
-use distchat_client::slash::{self, ParsedLine};
 use distchat_node::{Delivery, Key, Page, Post, RoomName};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::calls::Caller;
 use super::lines::{HexKey, LOAD_SIZE, Line};
-use super::submit::{Output, parse_command};
+use super::submit::{Button, Output, parse_command};
 
 /// How many lines are searched for a post that may have been stored already.
 const LOOK_BACK: usize = 5_000;
@@ -102,4 +104,25 @@ impl Caller {
         context.policy.asking = Asking::Never;
         context
     }
+}
+
+/// Returns the line that a page of release 0.6 submits for an answer to an alert.
+pub(super) fn line_of_answer(button: &Button) -> Option<String> {
+    let yes_or_no = |yes: bool| if yes { "yes" } else { "no" };
+    Some(match button {
+        Button::NewRoomHere => "/here new".to_owned(),
+        Button::GoOnline => "/online".to_owned(),
+        Button::TrustEverybodyHere => "/here yes".to_owned(),
+        Button::Admit { author } => format!("/admit {author}"),
+        Button::GuardRooms { on } => format!("/here guard {}", if *on { "on" } else { "off" }),
+        Button::AnswerLink { allow } => format!("/link {}", yes_or_no(*allow)),
+        Button::AcceptCopy { device } => format!("/devices accept {device}"),
+        Button::Accept { invitation: Some(id) } => format!("/accept {}", id.expose()),
+        Button::Dismiss => "/dismiss".to_owned(),
+        Button::AnswerRelay { room, proposal, yes } => format!("/via {room} {} {proposal}", yes_or_no(*yes)),
+        Button::Rebind { contact, author } => format!("/rebind {contact} {author}"),
+        Button::Remove { author } => format!("/remove {author}"),
+        Button::RemoveFromTeam { team, author } => format!("/team remove {team} {author}"),
+        _ => return None,
+    })
 }

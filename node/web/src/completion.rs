@@ -1,8 +1,8 @@
 //! What the page's input completes to: the commands and emoji of the other front ends.
 
-use distchat_client::emoji::{GROUPS, of};
+use distchat_client::base::emoji::{GROUPS, of};
+use distchat_client::execute::slash::{self, COMMANDS, Slash};
 use distchat_client::rpc::{Problem, operations};
-use distchat_client::slash::{self, COMMANDS, Slash};
 use distchat_node::RoomName;
 use serde::Serialize;
 

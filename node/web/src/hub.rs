@@ -5,10 +5,10 @@ use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
 use axum::extract::ws::Utf8Bytes;
-use distchat_client::private::report::{destination, person};
-use distchat_client::report::{self, Report};
+use distchat_client::features::private::report::{destination, person};
+use distchat_client::features::team::mentions::MentionChecks;
+use distchat_client::model::report::{self, Report};
 use distchat_client::rpc::{Events, Notification};
-use distchat_client::team::mentions::MentionChecks;
 use distchat_node::{
     AuthorId, Change, Event, Fingerprint, Key, PeerId, ProfileState, RoomName, RoomState, StateChange, Update,
 };
@@ -236,8 +236,9 @@ impl UpdateBatch {
             Update::State(StateChange::Lifetime { .. } | StateChange::Forgotten(_)) => load_profile_state(web).await,
             Update::Team { team, event } => {
                 let event = event.filter(|event| event.by.author != web.node.author());
-                let news = event
-                    .map(|event| escaped(&distchat_client::text::unlisted::news(&team, *event, web.node.author())));
+                let news = event.map(|event| {
+                    escaped(&distchat_client::features::team::unlisted::news(&team, *event, web.node.author()))
+                });
                 web.hub.push(Audience::Owner, &Push::Teams { news });
             }
             Update::Presence { room, typing } => {

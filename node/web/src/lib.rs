@@ -43,11 +43,11 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
 
-use distchat_client::files::blocking;
-use distchat_client::http::listener::Listener;
-use distchat_client::nearby::Solitude;
+use distchat_client::base::http::listener::Listener;
+use distchat_client::features::files::blocking;
+use distchat_client::features::nearby::Solitude;
+use distchat_client::features::service::Service;
 use distchat_client::rpc::{Client, Events, Problem, Room};
-use distchat_client::service::Service;
 use distchat_node::RoomName;
 use tokio_util::sync::DropGuard;
 

@@ -1,14 +1,14 @@
 //! The lines of a transcript as the page shows them. Raw messages never reach a browser: they contain the room's id.
 
 use data_encoding::HEXLOWER;
-use distchat_client::devices::old_key;
-use distchat_client::escape::{visible, visible_start};
-use distchat_client::files::deposit::words;
-use distchat_client::files::report::awaited_sender;
-use distchat_client::markup::{self, Block};
+use distchat_client::base::escape::{visible, visible_start};
+use distchat_client::base::markup::{self, Block};
+use distchat_client::features::devices::old_key;
+use distchat_client::features::files::deposit::words;
+use distchat_client::features::files::report::awaited_sender;
+use distchat_client::features::search::{Results, matches, page as search_page};
+use distchat_client::features::team;
 use distchat_client::rpc::{Problem, operations};
-use distchat_client::search::{Results, matches, page as search_page};
-use distchat_client::team;
 use distchat_node::{
     AuthorId, Concern, Delivery, FileError, FileState, FileStatus, Key, Mention, Page, Reactions, RoomName,
 };

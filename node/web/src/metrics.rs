@@ -4,7 +4,7 @@ use std::fmt::Write;
 use std::net::SocketAddr;
 
 use axum::{Router, routing::get};
-use distchat_client::http::listener::Listener;
+use distchat_client::base::http::listener::Listener;
 use distchat_client::rpc::Problem;
 use serde::Serialize;
 use serde_json::json;

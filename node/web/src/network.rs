@@ -1,10 +1,10 @@
 //! The node's state for the network view, and for Prometheus.
 
 use axum::extract::State;
-use distchat_client::counts;
-use distchat_client::private::via;
+use distchat_client::features::private::via;
+use distchat_client::model::counts;
+use distchat_client::output::text::route;
 use distchat_client::rpc::{Problem, operations};
-use distchat_client::text::route;
 use distchat_node::{Fingerprint, Multiaddr, Page, PeerInfo, RoomError, RoomName, RoomState, Statistics};
 use serde::Serialize;
 use serde_json::json;

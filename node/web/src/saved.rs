@@ -6,14 +6,14 @@ use std::io::{ErrorKind, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
-use distchat_client::files::blocking;
+use distchat_client::base::system::owner_only;
+use distchat_client::features::files::blocking;
 use distchat_client::rpc::Problem;
-use distchat_client::system::owner_only;
 use distchat_node::{AuthorId, GuestId, RoomName};
 use serde::{Deserialize, Serialize};
 
 use super::{lock, owner_url};
-pub(super) use distchat_client::http::credential::Credential;
+pub(super) use distchat_client::base::http::credential::Credential;
 
 const FILE: &str = "web.json";
 const LOCK: &str = "web.lock";

@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use distchat_client::model::view::{self, View, ViewChange, Watched};
 use distchat_client::rpc::{Client, Events, Notification, Problem, operations};
-use distchat_client::view::{self, View, ViewChange, Watched};
 use distchat_node::{Change, Line, RoomName, Unread, Update};
 use futures::FutureExt;
 use futures::future::OptionFuture;

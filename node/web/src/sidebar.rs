@@ -1,9 +1,9 @@
 //! What the page shows around the transcript: the topic, the members, and how much is unread.
 
-use distchat_client::markup::{self, SpanStyle};
-use distchat_client::profile;
+use distchat_client::base::markup::{self, SpanStyle};
+use distchat_client::execute::profile;
+use distchat_client::model::view::inbox::count_unread;
 use distchat_client::rpc::{Client, Problem, operations};
-use distchat_client::view::inbox::count_unread;
 use distchat_node::{AuthorId, Key, NotifyLevel, RoomName, Standing, StateChange, Trust};
 use serde::Serialize;
 

@@ -2,9 +2,9 @@
 
 use std::sync::Mutex;
 
-use distchat_client::nearby::{self, Solitude};
-use distchat_client::private::via::mailbox;
-use distchat_client::profile;
+use distchat_client::execute::profile;
+use distchat_client::features::nearby::{self, Solitude};
+use distchat_client::features::private::via::mailbox;
 use distchat_client::rpc::{Client, Problem, operations};
 use distchat_node::RoomName;
 use serde::Serialize;

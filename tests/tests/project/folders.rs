@@ -8,9 +8,12 @@ use std::{
 
 use distchat_tests::binary::workspace;
 
-/// The folders of the library, from the top. A folder imports only from those in later groups.
-const LAYERS: [&[&str]; 7] =
-    [&["compat"], &["node", "relay"], &["files"], &["room"], &["account", "net", "store"], &["model"], &["util"]];
+/// The folders of a crate, from the top. A folder imports only from those in later groups.
+type Layers = &'static [&'static [&'static str]];
+
+const LIBRARY: Layers =
+    &[&["compat"], &["node", "relay"], &["files"], &["room"], &["account", "net", "store"], &["model"], &["util"]];
+const CLIENT: Layers = &[&["output"], &["execute"], &["model"], &["features"], &["rpc"], &["base"]];
 const MAX_FILES: usize = 20;
 
 /// A path from the crate's root.
@@ -80,16 +83,21 @@ fn imports(tree: &Path) -> Vec<(Module, Module)> {
     imports
 }
 
-#[test]
-fn imports_point_down_the_layers() {
-    let layer = |path: &Module| LAYERS.iter().position(|group| group.contains(&&*path[0]));
-    for (from, to) in imports(&workspace().join("node/src")) {
+fn check_layers(tree: &str, layers: Layers) {
+    let layer = |path: &Module| layers.iter().position(|group| group.contains(&&*path[0]));
+    for (from, to) in imports(&workspace().join(tree)) {
         let is_below = match (layer(&from), layer(&to)) {
             (Some(importer), Some(imported)) => importer < imported,
             _ => false,
         };
         assert!(from[0] == to[0] || is_below, "{} imports {}", from.join("::"), to.join("::"));
     }
+}
+
+#[test]
+fn imports_point_down_the_layers() {
+    check_layers("node/src", LIBRARY);
+    check_layers("node/client/src", CLIENT);
 }
 
 #[test]

@@ -4,8 +4,8 @@
 
 use std::path::{Path, PathBuf};
 
-use distchat_client::exit::Failure;
-use distchat_client::service::unicode;
+use distchat_client::features::service::unicode;
+use distchat_client::rpc::exit::Failure;
 
 use super::args::Args;
 use super::tilde;

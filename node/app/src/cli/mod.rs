@@ -18,17 +18,17 @@ use std::convert::Infallible;
 use std::io::{IsTerminal, Write};
 use std::process::ExitCode;
 
-use distchat_client::escape::visible;
-use distchat_client::exit::Failure;
-use distchat_client::notify;
-use distchat_client::printer::{OutputFormat, Printer};
-use distchat_client::private::secret;
+use distchat_client::base::escape::visible;
+use distchat_client::base::stdio::diagnostics::Diagnostics;
+use distchat_client::base::stdio::input::{ENDLESS, Stdin};
+use distchat_client::base::stdio::output::SessionOutput;
+use distchat_client::base::system::open_files;
+use distchat_client::base::system::signals::Signals;
+use distchat_client::features::notify;
+use distchat_client::features::private::secret;
+use distchat_client::output::printer::{OutputFormat, Printer};
+use distchat_client::rpc::exit::{self, Failure};
 use distchat_client::rpc::{Client, Events, FrontEnd, Notification};
-use distchat_client::stdio::diagnostics::Diagnostics;
-use distchat_client::stdio::input::{ENDLESS, Stdin};
-use distchat_client::stdio::output::{self, SessionOutput};
-use distchat_client::system::open_files;
-use distchat_client::system::signals::Signals;
 use distchat_node::{AUTO_FETCH, Builder, Config, Event, HomeGuard, Update};
 use tokio::sync::mpsc;
 
@@ -82,17 +82,17 @@ pub(crate) fn main() -> ExitCode {
 fn try_main() -> Result<(), Failure> {
     let settings = match settings::load(mac_app::command_line(), &|name| std::env::var_os(name), settings::read) {
         Ok(settings) => settings,
-        Err(args::EarlyExit::Asked(text)) => return output::print(&text),
+        Err(args::EarlyExit::Asked(text)) => return exit::print(&text),
         Err(args::EarlyExit::Wrong(reason)) => return Err(Failure::usage(reason)),
     };
     for warning in &settings.warnings {
         print_notice(warning);
     }
     if settings.args.verb == Some(Verb::Config) {
-        return output::print(&settings.show());
+        return exit::print(&settings.show());
     }
     if let Some(text) = settings.args.verb.as_ref().and_then(Verb::fixed_output) {
-        return output::print(&text);
+        return exit::print(&text);
     }
     open_files::raise_limit();
     let mut args = settings.args;
@@ -123,7 +123,7 @@ fn execute(args: Args) -> Result<(), Failure> {
     // Do not wait for threads that are still blocked, for example by a DNS lookup.
     runtime.shutdown_background();
     // Threads may still be deleting the remains of unfinished downloads.
-    distchat_client::files::part::wait_removed();
+    distchat_client::features::files::part::wait_removed();
     result
 }
 

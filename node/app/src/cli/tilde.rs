@@ -3,7 +3,7 @@
 use distchat_node::Config;
 
 use super::args::Args;
-pub(super) use distchat_client::files::paths::in_home as expand;
+pub(super) use distchat_client::features::files::paths::in_home as expand;
 
 /// Expands the directories in the options. Blocks.
 ///

@@ -49,9 +49,9 @@ mod show;
 
 use std::{collections::BTreeSet, net::IpAddr};
 
-use distchat_client::homes::report;
+use distchat_client::base::system::System;
+use distchat_client::features::homes::report;
 use distchat_client::rpc::running_node;
-use distchat_client::system::System;
 use distchat_node::{
     Builder, Config, Device, Multiaddr, PeerId, inspect,
     probe::{Link, Prober, links},

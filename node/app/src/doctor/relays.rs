@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use distchat_client::private::report::person;
+use distchat_client::features::private::report::person;
 use distchat_client::rpc::{Client, FrontEnd};
 use distchat_node::{Builder, FarPeer, Nat, inspect::History};
 

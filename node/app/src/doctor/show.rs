@@ -1,7 +1,7 @@
 //! Findings in words for people, and as JSON for programs.
 
-use distchat_client::escape;
-use distchat_client::text::Wording;
+use distchat_client::base::escape;
+use distchat_client::base::wording::Wording;
 
 use super::finding::{Finding, Severity, worst};
 use super::headline;

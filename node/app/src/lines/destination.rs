@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use distchat_client::command::Command;
 use distchat_client::execute::Outcome;
-use distchat_client::private::report::PrivateReport;
-use distchat_client::report::Report;
+use distchat_client::features::private::report::PrivateReport;
+use distchat_client::model::command::Command;
+use distchat_client::model::report::Report;
 use distchat_node::RoomName;
 
 /// The current room. A line *tries to enter* if it is meant to switch to a private room or a conversation.

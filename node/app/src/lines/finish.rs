@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use distchat_client::exit::Failure;
-use distchat_client::files::deposit::{self, words};
-use distchat_client::outbox::Outbox;
-use distchat_client::report::Report;
+use distchat_client::base::stdio::output::OutputClosed;
+use distchat_client::execute::outbox::Outbox;
+use distchat_client::features::files::deposit::{self, words};
+use distchat_client::model::report::Report;
 use distchat_client::rpc::Notification;
-use distchat_client::stdio::output::OutputClosed;
+use distchat_client::rpc::exit::Failure;
 use distchat_node::{Event, Update};
 use futures::FutureExt;
 use tokio::time::Instant;

@@ -2,7 +2,7 @@
 
 use std::io::IsTerminal;
 
-use distchat_client::stdio::input::{Stdin, StdinEvent};
+use distchat_client::base::stdio::input::{Stdin, StdinEvent};
 
 pub(super) struct LineInput {
     stdin: Stdin,

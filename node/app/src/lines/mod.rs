@@ -17,25 +17,27 @@ use std::convert::Infallible;
 use std::io::IsTerminal;
 use std::time::Duration;
 
-use distchat_client::command::Command;
-use distchat_client::execute::Outcome;
-use distchat_client::exit::Failure;
-use distchat_client::files::deposit::{AwaitedDeposits, DepositNews};
-use distchat_client::outbox::{Finished, Outbox};
-use distchat_client::policy::{Asking, Policy, WaitPolicy};
-use distchat_client::printer::Printer;
-use distchat_client::question::readers::PublicJoin;
-use distchat_client::question::{Question, switch, typed};
-use distchat_client::report::Report;
+use distchat_client::base::clock;
+use distchat_client::base::stdio::input::{NOT_UTF8, Stdin, StdinEvent};
+use distchat_client::base::stdio::output::OutputClosed;
+use distchat_client::base::system::signals::Signals;
+use distchat_client::execute::outbox::{Finished, Outbox};
+use distchat_client::execute::review::attempt;
+use distchat_client::execute::review::typed;
+use distchat_client::execute::session::{self, SessionOptions};
+use distchat_client::execute::{Outcome, profile, slash};
+use distchat_client::features::files::deposit::{AwaitedDeposits, DepositNews};
+use distchat_client::features::handover;
+use distchat_client::features::team::rooms::TeamRooms;
+use distchat_client::model::command::Command;
+use distchat_client::model::policy::{Asking, Policy, WaitPolicy};
+use distchat_client::model::question::Question;
+use distchat_client::model::question::readers::PublicJoin;
+use distchat_client::model::report::Report;
+use distchat_client::model::view::TeamWatcher;
+use distchat_client::output::printer::Printer;
+use distchat_client::rpc::exit::Failure;
 use distchat_client::rpc::{Client, Events, Notification, Problem};
-use distchat_client::session::{self, SessionOptions};
-use distchat_client::slash;
-use distchat_client::stdio::input::{NOT_UTF8, Stdin, StdinEvent};
-use distchat_client::stdio::output::OutputClosed;
-use distchat_client::system::signals::Signals;
-use distchat_client::team::rooms::TeamRooms;
-use distchat_client::view::TeamWatcher;
-use distchat_client::{clock, profile};
 use distchat_node::{AuthorId, Change, Contact, Event, MAX_BODY, Post, ProfileState, RoomName, Update};
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -114,7 +116,7 @@ async fn request_receipts(node: Client) -> Infallible {
     let requesting = AbortOnDropHandle::<Infallible>::new(tokio::spawn(async move {
         loop {
             // The answer does not matter. Asking is what makes a room request receipts.
-            session::is_delivered(&node, node.rooms()).await;
+            handover::is_delivered(&node, node.rooms()).await;
             tokio::time::sleep(RECEIPTS_INTERVAL).await;
         }
     }));
@@ -277,9 +279,9 @@ impl Session {
         let parsed = slash::read(line.clone()).command();
         let room = self.destination.room().cloned();
         let command = parsed.as_ref().ok().and_then(Option::as_ref);
-        let origin = if self.input.is_typed() { switch::LineOrigin::Lines } else { switch::LineOrigin::Script };
+        let origin = if self.input.is_typed() { attempt::LineOrigin::Lines } else { attempt::LineOrigin::Script };
         // Whether the line is meant to switch to a private room or a conversation.
-        let tries_to_enter = switch::is_attempt(&line, room.as_ref(), origin);
+        let tries_to_enter = attempt::is_attempt(&line, room.as_ref(), origin);
         // A typed line is refused if it looks like a slip. A piped one gets at most a warning, in `refuse_or_warn`.
         if self.input.is_typed()
             && let Some(question) = typed::check(&line, command, room.as_ref())
@@ -505,7 +507,7 @@ impl Session {
             return;
         }
         let taken_name = self.notice_of_taken_name(&update);
-        let deposit = self.deposits.follow(&update);
+        let deposit = self.deposits.follow(&update).map(|report| Report::File(report.into()));
         if matches!(update, Update::Gaps { .. }) {
             self.notices.gaps_have_changed();
         }

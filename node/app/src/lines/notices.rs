@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use distchat_client::nearby;
-use distchat_client::private::via::gaps;
-use distchat_client::report::Report;
+use distchat_client::features::nearby;
+use distchat_client::features::private::via::gaps;
+use distchat_client::model::report::Report;
+use distchat_client::model::view::Watched;
 use distchat_client::rpc::Client;
-use distchat_client::view::Watched;
 use distchat_node::RoomName;
 use futures::FutureExt;
 use futures::future::BoxFuture;

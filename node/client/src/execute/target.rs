@@ -2,8 +2,8 @@
 
 use distchat_node::{BotName, Key, Line, Page, Post};
 
-use crate::command::KEY_CHOSEN_LATER;
-use crate::policy::Policy;
+use crate::model::command::KEY_CHOSEN_LATER;
+use crate::model::policy::Policy;
 use crate::rpc::{Problem, Room};
 
 /// How many lines are searched at once.

@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use tokio::time::{sleep, timeout};
 
-use crate::policy::WaitPolicy;
-use crate::private::via::mailbox;
+use crate::features::handover::{self, Keeper};
+use crate::features::private::via::mailbox;
+use crate::model::policy::WaitPolicy;
 use crate::rpc::Client;
-use crate::session::{self, Keeper};
 
 /// How often a condition is checked that no event announces.
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -105,7 +105,7 @@ impl WaitPolicy {
 
     pub async fn linger_for(self, node: &Client, keeper: Keeper) {
         if let Some(linger) = self.for_own_node(node) {
-            session::linger(node.clone(), linger, keeper).await;
+            handover::linger(node.clone(), linger, keeper).await;
         }
     }
 }

@@ -4,16 +4,16 @@ use std::collections::BTreeSet;
 
 use distchat_node::{RoomName, TeamError, TeamStanding};
 
-use crate::homes::held_in;
-use crate::homes::report::HomeReport;
-use crate::policy::SHELL_PREFIX;
-use crate::private::report::PrivateReport;
-use crate::private::via::report::RelayReport;
-use crate::private::{retired_reader, secret, via};
-use crate::question::switch;
+use crate::base::hints::SHELL_PREFIX;
+use crate::base::wording::Wording;
+use crate::features::homes::held_in;
+use crate::features::homes::report::HomeReport;
+use crate::features::private::report::PrivateReport;
+use crate::features::private::via::report::RelayReport;
+use crate::features::private::{retired_reader, secret, via};
+use crate::features::team::{groups, lookup, titles};
+use crate::model::question::switch;
 use crate::rpc::{Client, Problem};
-use crate::team::{groups, lookup, titles};
-use crate::text::Wording;
 
 /// A public room whose name suggests other readers.
 pub struct Lookalike {

@@ -12,12 +12,13 @@
 //! [`remote`] is the client's end. [`compat`] adapts both to released versions: a *released* node or client is one of an
 //! earlier release. A program that uses the node through the socket is *attached*.
 
-mod base64;
 mod client;
 mod compat;
 mod connection;
 mod events;
+pub mod exit;
 mod holder;
+pub mod hooks;
 pub(crate) mod namesakes;
 mod operation;
 mod operations;
@@ -36,7 +37,6 @@ mod verified;
 mod visits;
 pub mod wire;
 
-pub use base64::{Bytes, listed_len};
 pub use client::Client;
 pub use compat::capabilities::Capabilities;
 pub use events::{Events, Notification};
@@ -48,6 +48,8 @@ pub use problem::Problem;
 pub use room::Room;
 pub use verified::{HistoryProblem, Step, VerifiedRoom};
 pub use wire::{FrontEnd, IMPORT_PAGE, MAX_FOUND};
+
+pub use crate::base::base64::{Bytes, listed_len};
 
 #[cfg(test)]
 mod tests;

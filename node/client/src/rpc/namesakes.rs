@@ -4,8 +4,8 @@
 use distchat_node::{Acquaintance, Node, PrivateError};
 
 use super::Problem;
-use crate::clock::Clock;
-use crate::escape::visible;
+use crate::base::clock::Clock;
+use crate::base::escape::visible;
 
 /// How many people a refusal describes.
 pub(crate) const MAX_DESCRIBED: usize = 8;

@@ -10,7 +10,7 @@ use distchat_node::{
 use super::client::Client;
 use super::problem::Problem;
 use super::wire::PAGE;
-use crate::memory::erase::erase;
+use crate::base::memory::erase::erase;
 
 /// A room that was open when this handle was created.
 #[derive(Clone, Debug)]

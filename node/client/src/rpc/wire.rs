@@ -20,10 +20,10 @@ use distchat_node::{AuthorId, Event, Key, Multiaddr, PeerInfo, RoomInfo, RoomNam
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, value::RawValue};
 
-use super::base64::Bytes;
 use super::compat::EncodedState;
 use super::operation::{OperationEffect, verb_of};
 use super::problem::Problem;
+use crate::base::base64::Bytes;
 
 /// The protocol's version. Increased by every change that an older version would not understand.
 pub(super) const VERSION: u32 = 1;

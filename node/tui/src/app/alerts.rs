@@ -6,13 +6,13 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use distchat_client::command::Command;
-use distchat_client::escape::{visible, visible_start};
-use distchat_client::notify::desktop::PLACEHOLDER_BODY;
-use distchat_client::notify::throttle::{Source, Throttle, Turn};
-use distchat_client::question::Question;
-use distchat_client::question::alert::{self, Alert};
-use distchat_client::text::with_bot;
+use distchat_client::base::escape::{visible, visible_start};
+use distchat_client::base::names::with_bot;
+use distchat_client::features::notify::desktop::PLACEHOLDER_BODY;
+use distchat_client::features::notify::throttle::{Source, Throttle, Turn};
+use distchat_client::model::command::Command;
+use distchat_client::model::question::Question;
+use distchat_client::model::question::alert::{self, Alert};
 use distchat_node::{AuthorId, Key, Line, RoomName};
 
 use super::{App, Effect, IoRequest};

@@ -1,18 +1,17 @@
 //! Handles the results of the chat's effects.
 
-use distchat_client::clock::Clock;
-use distchat_client::devices::report::{DeviceReport, how_to_link};
-use distchat_client::escape::visible;
-use distchat_client::execute::Outcome;
-use distchat_client::files::report::FileReport;
-use distchat_client::private::report::PrivateReport;
-use distchat_client::report::{OutputLine, Report};
+use distchat_client::base::clock::Clock;
+use distchat_client::base::escape::visible;
+use distchat_client::base::wording::Wording;
+use distchat_client::execute::{Outcome, slash};
+use distchat_client::features::devices::report::{DeviceReport, how_to_link};
+use distchat_client::features::files::report::FileReport;
+use distchat_client::features::private::report::PrivateReport;
+use distchat_client::features::search::Results;
+use distchat_client::features::team::TeamReport;
+use distchat_client::model::report::{OutputLine, Report};
+use distchat_client::model::view::ViewChange;
 use distchat_client::rpc::Problem;
-use distchat_client::search::Results;
-use distchat_client::slash;
-use distchat_client::team::TeamReport;
-use distchat_client::text::Wording;
-use distchat_client::view::ViewChange;
 use distchat_node::{Contact, Key, Post, ProfileState, RoomName, Standing, Thread, ThreadStatus};
 
 use super::items::indexing_note;

@@ -1,8 +1,8 @@
 //! Lays out the screen.
 
-use distchat_client::escape::visible;
-use distchat_client::profile::taken_name_notice;
-use distchat_client::text::inbox::NO_ROOT;
+use distchat_client::base::escape::visible;
+use distchat_client::execute::profile::taken_name_notice;
+use distchat_client::output::text::inbox::NO_ROOT;
 use distchat_node::{AuthorId, Key, RoomName};
 use ratatui::Frame;
 use ratatui::buffer::Buffer;

@@ -5,8 +5,8 @@
 
 use std::collections::VecDeque;
 
-use distchat_client::memory::MOST_TYPED;
-use distchat_client::memory::erase::has_written;
+use distchat_client::base::memory::MOST_TYPED;
+use distchat_client::base::memory::erase::has_written;
 use distchat_node::{Key, Revision, RoomName};
 
 use super::{App, Effect};

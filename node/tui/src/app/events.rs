@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use distchat_client::escape::visible_start;
-use distchat_client::private::report::PrivateReport;
-use distchat_client::question::{Question, audience};
-use distchat_client::report::{self, Report};
-use distchat_client::text::unlisted;
+use distchat_client::base::escape::visible_start;
+use distchat_client::features::private::report::PrivateReport;
+use distchat_client::features::team::unlisted;
+use distchat_client::model::question::{Question, audience};
+use distchat_client::model::report::{self, Report};
 use distchat_node::{AuthorId, Change, Concern, Event, Line, RoomName, RoomState, TeamEventKind, Trace, Update};
 
 use super::alerts::NOTIFICATION_CHARS;

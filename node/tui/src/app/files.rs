@@ -1,10 +1,10 @@
 //! Files in the chat: the selected one, and paths in the input.
 
-use distchat_client::command::Command;
-use distchat_client::escape::visible;
-use distchat_client::files::pattern::fold;
-use distchat_client::files::{FileAction, paths};
-use distchat_client::slash::Slash;
+use distchat_client::base::escape::visible;
+use distchat_client::execute::slash::Slash;
+use distchat_client::features::files::pattern::fold;
+use distchat_client::features::files::{FileAction, paths};
+use distchat_client::model::command::Command;
 use distchat_node::{Key, Line};
 
 use super::{App, Effect, IoRequest};

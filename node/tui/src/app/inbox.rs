@@ -3,14 +3,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use distchat_client::command::Command;
-use distchat_client::escape::{visible, visible_start};
+use distchat_client::base::escape::{visible, visible_start};
 use distchat_client::execute::inbox::LISTED as PAGE_SIZE;
-use distchat_client::private::PrivateAction;
-use distchat_client::private::report::PrivateReport;
-use distchat_client::question::Question;
+use distchat_client::features::private::PrivateAction;
+use distchat_client::features::private::report::PrivateReport;
+use distchat_client::model::command::Command;
+use distchat_client::model::question::Question;
+use distchat_client::output::text::inbox as words;
 use distchat_client::rpc::Problem;
-use distchat_client::text::inbox as words;
 use distchat_node::{Change, Concern, Event, InboxCard, Invitation, Key, Line, RoomName, StateChange, Update};
 
 use super::list::{Choice, Destination, Item};

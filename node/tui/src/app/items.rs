@@ -2,12 +2,12 @@
 
 use std::cmp::Reverse;
 
-use distchat_client::command::Command;
-use distchat_client::escape::{visible, visible_start};
-use distchat_client::files::pattern::fold;
-use distchat_client::files::report::FileReport;
-use distchat_client::search;
-use distchat_client::text::with_bot;
+use distchat_client::base::escape::{visible, visible_start};
+use distchat_client::base::names::with_bot;
+use distchat_client::features::files::pattern::fold;
+use distchat_client::features::files::report::FileReport;
+use distchat_client::features::search;
+use distchat_client::model::command::Command;
 use distchat_node::{Indexing, Key, Line, Page, RoomName, Standing};
 use ratatui::style::Style;
 

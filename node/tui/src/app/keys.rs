@@ -1,9 +1,9 @@
 //! Handles keys, the mouse and pastes.
 
 use crossterm::event::{KeyCode, KeyEvent, KeyEventKind, KeyModifiers, MouseButton, MouseEvent, MouseEventKind};
-use distchat_client::command::Command;
-use distchat_client::escape::{visible, visible_start};
-use distchat_client::text::with_bot;
+use distchat_client::base::escape::{visible, visible_start};
+use distchat_client::base::names::with_bot;
+use distchat_client::model::command::Command;
 use distchat_node::{Key, MAX_BODY, links};
 
 use super::draw::{self, ClickTarget};

@@ -1,8 +1,8 @@
 //! The popup in which the user chooses something: a message, a room, a person or an action.
 
 use crossterm::event::{KeyCode, KeyEvent};
-use distchat_client::command::Command;
-use distchat_client::question::Question;
+use distchat_client::model::command::Command;
+use distchat_client::model::question::Question;
 use distchat_client::rpc::Problem;
 use distchat_node::{Change, Key, Line, RoomName};
 use ratatui::style::Style;

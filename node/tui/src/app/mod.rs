@@ -23,11 +23,11 @@ mod typing;
 
 use std::collections::VecDeque;
 
-use distchat_client::clock::Clock;
-use distchat_client::command::Command;
+use distchat_client::base::clock::Clock;
+use distchat_client::features::team::rooms::TeamRooms;
+use distchat_client::model::command::Command;
+use distchat_client::output::text::TextView;
 use distchat_client::rpc::Capabilities;
-use distchat_client::team::rooms::TeamRooms;
-use distchat_client::text::TextView;
 use distchat_node::{AuthorId, Contact, Key, Post, ProfileState, RoomInfo, RoomName, StateChange};
 
 use self::alerts::Alerts;

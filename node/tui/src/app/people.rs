@@ -1,11 +1,11 @@
 //! The menu on a person, and the picker for invitations. They name people by their keys, since names can change.
 
-use distchat_client::command::Command;
-use distchat_client::escape::visible;
-use distchat_client::private::PrivateAction;
-use distchat_client::private::invitees::Invitees;
-use distchat_client::question::Question;
-use distchat_client::team;
+use distchat_client::base::escape::visible;
+use distchat_client::features::private::PrivateAction;
+use distchat_client::features::private::invitees::Invitees;
+use distchat_client::features::team;
+use distchat_client::model::command::Command;
+use distchat_client::model::question::Question;
 use distchat_node::{AuthorId, RoomName, Standing};
 
 use super::App;

@@ -1,7 +1,8 @@
 //! Popups over the chat: help, lists, search results, and questions.
 
-use distchat_client::escape::visible;
-use distchat_client::team::rooms::TeamRooms;
+use distchat_client::base::escape::visible;
+use distchat_client::features::team::rooms::TeamRooms;
+use distchat_client::model::question::Answer;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
@@ -88,10 +89,10 @@ impl Popup {
                 let text = question.text.lines().chain([""]);
                 let mut rows: Vec<PopupRow> =
                     text.flat_map(|line| wrapped(&visible(&teams.with_titles(line)))).collect();
-                let labels = ["cancel"].into_iter().chain(question.answers.iter().map(|answer| &*answer.label));
+                let labels = ["cancel".to_owned()].into_iter().chain(question.answers.iter().map(Answer::full_label));
                 for (row, label) in labels.enumerate() {
                     let label =
-                        format!("{} {}", if row == *at { "›" } else { " " }, visible(&teams.with_titles(label)));
+                        format!("{} {}", if row == *at { "›" } else { " " }, visible(&teams.with_titles(&label)));
                     rows.extend(wrapped(&label).map(|(line, _)| (line, Some(row))));
                 }
                 rows.extend(wrapped("\nDown and Up choose, Enter confirms, Esc cancels."));

@@ -6,7 +6,7 @@
 //! The question about people who wait for approval comes just as the user types hello to them, so that Enter leaves it open.
 
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
-use distchat_client::question::{Question, alert};
+use distchat_client::model::question::{Question, alert};
 use distchat_node::RoomName;
 
 use super::App;

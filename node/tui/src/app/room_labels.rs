@@ -1,6 +1,6 @@
 //! Shortens the names of rooms, so that they can still be told apart.
 
-use distchat_client::escape::visible;
+use distchat_client::base::escape::visible;
 use distchat_node::RoomName;
 
 use super::App;

@@ -1,8 +1,8 @@
 //! The list of rooms, the current one, and what is remembered of each.
 
-use distchat_client::command::Command;
-use distchat_client::memory::Memory;
-use distchat_client::session::SessionOptions;
+use distchat_client::base::memory::Memory;
+use distchat_client::execute::session::SessionOptions;
+use distchat_client::model::command::Command;
 use distchat_node::{Key, RoomName, StateChange};
 
 use super::list::Destination;

@@ -1,8 +1,11 @@
 //! The status bar.
 
-use distchat_client::escape::visible;
-use distchat_client::private::report::trust;
-use distchat_client::{clock, nearby, profile, report};
+use distchat_client::base::clock;
+use distchat_client::base::escape::visible;
+use distchat_client::execute::profile;
+use distchat_client::features::nearby;
+use distchat_client::features::private::report::trust;
+use distchat_client::model::report;
 use distchat_node::{RelayState, RoomRef, RoomState, Standing, SyncState, Trust};
 use ratatui::style::Style;
 use ratatui::text::{Line, Span};

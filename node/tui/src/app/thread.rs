@@ -1,7 +1,7 @@
 //! The thread view. It takes the place of the room's transcript, and what is typed there is a reply.
 
+use distchat_client::output::text::inbox::TRUNCATED;
 use distchat_client::rpc::Problem;
-use distchat_client::text::inbox::TRUNCATED;
 use distchat_node::{Key, RoomName, Thread, ThreadLevel, ThreadStatus};
 
 use super::typed::NOTHING_SELECTED;

@@ -1,7 +1,7 @@
 //! Completes what is being typed: commands, rooms, names and emoji.
 
-use distchat_client::emoji;
-use distchat_client::slash::{COMMANDS, Slash};
+use distchat_client::base::emoji;
+use distchat_client::execute::slash::{COMMANDS, Slash};
 use distchat_node::TaggedName;
 
 use crate::Direction;

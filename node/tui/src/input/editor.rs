@@ -4,7 +4,7 @@
 //! people see as one character, and finds the cursor's column.
 
 use crossterm::event::{KeyCode, KeyEvent};
-use distchat_client::escape::visible;
+use distchat_client::base::escape::visible;
 use ratatui_textarea::{CursorMove, TextArea};
 use unicode_segmentation::UnicodeSegmentation;
 

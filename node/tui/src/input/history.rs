@@ -1,7 +1,7 @@
 //! The lines that were typed before.
 
-use distchat_client::memory::MOST_TYPED;
-use distchat_client::slash::has_secret;
+use distchat_client::base::memory::MOST_TYPED;
+use distchat_client::execute::slash::has_secret;
 use distchat_node::{Lifetime, RoomName};
 
 /// The lines that were typed before, and the one that the user has gone back to.

@@ -1,7 +1,7 @@
 //! The last check of a frame before it is written. Whatever other parts of the chat have put into the frame, nothing in
 //! it may control the terminal or be invisible.
 
-use distchat_client::escape::visible;
+use distchat_client::base::escape::visible;
 use ratatui::buffer::Buffer;
 
 /// Replaces everything that would control the terminal or be invisible.

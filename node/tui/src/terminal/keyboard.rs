@@ -106,7 +106,7 @@ fn forward(inputs: &mpsc::Sender<io::Result<TerminalInput>>) -> io::Result<()> {
     let mut buffer = [0; 1024];
     loop {
         // Also without a time limit: another program may have left the terminal in the mode in which a read does not wait.
-        let has_input = distchat_client::stdio::input::wait_for_stdin(decoder.patience());
+        let has_input = distchat_client::base::stdio::input::wait_for_stdin(decoder.patience());
         let decoded = if has_input {
             match read(io::stdin(), &mut buffer) {
                 Ok(0) | Err(Errno::IO) => return Ok(()),

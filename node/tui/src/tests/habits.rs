@@ -1,9 +1,9 @@
 //! Scenes with what people know from other chats.
 
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
-use distchat_client::command::Command;
 use distchat_client::execute::Outcome;
-use distchat_client::report::Report;
+use distchat_client::model::command::Command;
+use distchat_client::model::report::Report;
 use distchat_client::rpc::Problem;
 use distchat_node::{Concern, Event, Form, InboxItem, Line, Message, Page, RoomState, RoomTopic, StateChange, Update};
 use distchat_samples::room_name;
@@ -213,7 +213,7 @@ fn expired_pin_leaves_the_open_list() {
     let room = room_name("general");
     scene.change_state(StateChange::Lifetime {
         room: room.clone(),
-        lifetime: distchat_client::units::lifetime("1d").ok(),
+        lifetime: distchat_client::base::units::lifetime("1d").ok(),
     });
     let lines = vec![message(0, 2, "older").into(), message(3_000, 2, "newer").into()];
     let reports = vec![Report::Lines { room, page: Page::Pinned, lines }];

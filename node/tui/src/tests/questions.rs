@@ -1,10 +1,10 @@
 //! Scenes with a question.
 
 use crossterm::event::KeyCode;
-use distchat_client::command::Command;
 use distchat_client::execute::Outcome;
-use distchat_client::question::Question;
-use distchat_client::report::Report;
+use distchat_client::model::command::Command;
+use distchat_client::model::question::Question;
+use distchat_client::model::report::Report;
 use distchat_node::Post;
 use distchat_samples::room_name;
 

@@ -4,12 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers, MouseButton, MouseEvent, MouseEventKind};
-use distchat_client::clock::Clock;
-use distchat_client::command::Command;
-use distchat_client::rpc::Capabilities;
-use distchat_client::rpc::Problem;
-use distchat_client::session::SessionOptions;
-use distchat_client::view::{self, UnreadCount, ViewChange};
+use distchat_client::base::clock::Clock;
+use distchat_client::execute::session::SessionOptions;
+use distchat_client::model::command::Command;
+use distchat_client::model::view::{self, UnreadCount, ViewChange};
+use distchat_client::rpc::{Capabilities, Problem};
 use distchat_node::{
     AuthorId, Change, Event, Form, Key, Line, Member, Message, MessageId, Post, ProfileState, RoomInfo, RoomName,
     RoomState, StateChange, SyncState, Timestamp, Unread, Update,

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use crossterm::event::{KeyCode, KeyModifiers};
-use distchat_client::command::Command;
 use distchat_client::execute::Outcome;
-use distchat_client::report::Report;
-use distchat_client::search::Results;
+use distchat_client::features::search::Results;
+use distchat_client::model::command::Command;
+use distchat_client::model::report::Report;
 use distchat_node::{Delivery, Event, Form, Found, Hit, Line, Message, Post, RoomState, RoomTopic, SyncState};
 use distchat_samples::{NOON, room_name};
 
@@ -753,7 +753,7 @@ fn nothing_hostile_is_drawn() {
             scene.press(key);
         }
         for cell in &scene.shown.content {
-            assert_eq!(distchat_client::escape::visible(cell.symbol()), cell.symbol());
+            assert_eq!(distchat_client::base::escape::visible(cell.symbol()), cell.symbol());
             assert!(cell.symbol().chars().count() < 32, "{:?}", cell.symbol());
         }
     }

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
-use distchat_client::search::Results;
+use distchat_client::features::search::Results;
 use distchat_node::{Found, Hit, Message, Post};
 use distchat_samples::{NOON, room_name};
 use proptest::prelude::*;

@@ -1,8 +1,8 @@
 //! The state of the files on the screen, which is shown in a row below each one's line.
 
-use distchat_client::escape::visible;
-use distchat_client::files::deposit::words;
-use distchat_client::files::report::{awaited_sender, pace, percent};
+use distchat_client::base::escape::visible;
+use distchat_client::features::files::deposit::words;
+use distchat_client::features::files::report::{awaited_sender, pace, percent};
 use distchat_node::{FileState, FileStatus, Line};
 
 /// The width of the progress bar in columns.

@@ -3,9 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use distchat_client::escape::visible_start;
-use distchat_client::profile::is_unknown;
-use distchat_client::text::with_bot;
+use distchat_client::base::escape::visible_start;
+use distchat_client::base::names::with_bot;
+use distchat_client::execute::profile::is_unknown;
 use distchat_node::{AuthorId, Line, Member, look};
 
 use crate::wrap::{columns, fit};

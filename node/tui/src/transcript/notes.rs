@@ -3,9 +3,9 @@
 use std::collections::VecDeque;
 use std::ops::RangeBounds;
 
-use distchat_client::escape::visible_start;
-use distchat_client::report;
-use distchat_client::text::trace;
+use distchat_client::base::escape::visible_start;
+use distchat_client::model::report;
+use distchat_client::output::text::trace;
 use distchat_node::{AuthorId, Key, Member, RoomTopic};
 
 use super::names::{MemberNames, NICK_CHARS};

@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 use std::ops::RangeBounds;
 
-use distchat_client::clock::{self, Clock};
-use distchat_client::escape::{visible, visible_start};
-use distchat_client::files::deposit::words;
-use distchat_client::text::{Wording, divider, marks};
+use distchat_client::base::clock::{self, Clock};
+use distchat_client::base::escape::{visible, visible_start};
+use distchat_client::base::wording::Wording;
+use distchat_client::features::files::deposit::words;
+use distchat_client::output::text::{divider, marks};
 use distchat_node::{AuthorId, Body, Concern, Delivery, Key, Line, Reactions};
 use ratatui::style::{Modifier, Style};
 use ratatui::text::Span;

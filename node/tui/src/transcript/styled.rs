@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use distchat_client::markup::{self, Block, BlockKind, SpanStyle};
+use distchat_client::base::markup::{self, Block, BlockKind, SpanStyle};
 use distchat_node::addressed;
 use ratatui::style::{Modifier, Style};
 use ratatui::text::Span;

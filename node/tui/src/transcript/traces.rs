@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use distchat_client::text::trace;
+use distchat_client::output::text::trace;
 use distchat_node::{AuthorId, Key, Transfer};
 
 use super::names::MemberNames;

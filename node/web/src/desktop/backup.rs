@@ -2,8 +2,9 @@
 
 use std::path::Path;
 
-use distchat_client::backup::{self, record::BackupRecord};
-use distchat_client::files::blocking;
+use distchat_client::features::backup;
+use distchat_client::features::backup::record::BackupRecord;
+use distchat_client::features::files::blocking;
 use distchat_client::rpc::{Client, Problem, operations};
 use distchat_node::{Role, Team, TeamStanding};
 

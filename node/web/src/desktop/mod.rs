@@ -4,9 +4,9 @@ pub(super) mod backup;
 pub(super) mod linking;
 pub(super) mod tickets;
 
-use distchat_client::files::deposit::{self, words};
+use distchat_client::features::files::deposit::{self, words};
+use distchat_client::features::service::Service;
 use distchat_client::rpc::{Operation, Problem, operations};
-use distchat_client::service::Service;
 use distchat_node::{Delivery, Page, RoomName};
 use serde::Serialize;
 

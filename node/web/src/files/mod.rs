@@ -9,8 +9,8 @@ use std::time::Duration;
 use axum::body::Body;
 use axum::extract::{Query, State};
 use axum::http::{HeaderMap, StatusCode, header};
-use distchat_client::files::photo::{PositionFilter, unchecked_warning};
-use distchat_client::files::{blocking, secrets};
+use distchat_client::features::files::photo::{PositionFilter, unchecked_warning};
+use distchat_client::features::files::{blocking, secrets};
 use distchat_client::rpc::{Bytes, Problem, Room, UPLOAD_PART};
 use distchat_node::{AuthorId, FileError, RoomName};
 use futures::StreamExt;
@@ -126,7 +126,7 @@ pub(super) async fn upload(
 /// Shares a complete upload, or drops it if another attempt has set `shared`.
 async fn share_once(room: &Room, user: &User, upload: u32, shared: &OnceCell<()>) -> Result<(), Problem> {
     if user.guest().is_none() {
-        distchat_client::profile::take_login_name(room).await?;
+        distchat_client::execute::profile::take_login_name(room).await?;
     }
     // The cell calls `share` only if no other attempt has succeeded, and waits for one that is under way.
     let mut is_repeat = true;

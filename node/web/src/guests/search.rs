@@ -1,7 +1,7 @@
 //! A guest's search. The invariant: its result depends on the guest's room alone.
 
+use distchat_client::features::search;
 use distchat_client::rpc::{Problem, operations};
-use distchat_client::search;
 use distchat_node::{Key, RoomName};
 
 use crate::calls::Caller;

@@ -1,7 +1,7 @@
 //! The inbox with one card for each thread, and what the owner has read in a thread.
 
+use distchat_client::model::view::inbox;
 use distchat_client::rpc::{Problem, operations};
-use distchat_client::view::inbox;
 use distchat_node::{Key, RoomName};
 use serde::Serialize;
 

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use distchat_client::clock::Clock;
-use distchat_client::devices::giving;
-use distchat_client::devices::report::{asking, how_to_link, row};
+use distchat_client::base::clock::Clock;
+use distchat_client::features::devices::giving;
+use distchat_client::features::devices::report::{asking, how_to_link, row};
 use distchat_client::rpc::{Client, Problem, operations};
 use distchat_node::{Device, DeviceKind, LinkState, RoomName};
 use serde::Serialize;

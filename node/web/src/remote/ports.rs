@@ -2,7 +2,7 @@
 
 use std::net::{Ipv4Addr, SocketAddr};
 
-use distchat_client::http::listener::Listener;
+use distchat_client::base::http::listener::Listener;
 use distchat_client::rpc::Problem;
 
 use crate::access::Audience;

@@ -1,11 +1,13 @@
 //! The commands that the page's buttons can give. People are named by their keys, since names can change.
 
-use distchat_client::command::Command;
-use distchat_client::private::invitees::Invitees;
-use distchat_client::private::via::{RelaySource, Via};
-use distchat_client::private::{self, secret};
+use distchat_client::base::{emoji, units};
+use distchat_client::execute::review;
+use distchat_client::features::private::invitees::Invitees;
+use distchat_client::features::private::via::{RelaySource, Via};
+use distchat_client::features::private::{self, secret};
+use distchat_client::features::{devices, homes, team};
+use distchat_client::model::command::Command;
 use distchat_client::rpc::Problem;
-use distchat_client::{devices, emoji, homes, question, team, units};
 use distchat_node::{AuthorId, Lifetime, Post, RoomName, Secret};
 use serde::{Deserialize, Serialize};
 
@@ -300,7 +302,7 @@ impl Button {
 
 /// Reads the field for a room's name as the argument of a slash command. People write "Design Team" there, or "team without bob".
 fn read_field(command: &str, text: &str) -> Result<Command, Problem> {
-    super::parse_command(question::as_meant(&format!("{command} {text}"), &[]))
+    super::parse_command(review::as_meant(&format!("{command} {text}"), &[]))
 }
 
 /// The name field may hold options, such as `--keep 7d`. The form's own fields override them.
@@ -331,7 +333,7 @@ fn usage(why: impl ToString) -> Problem {
 
 #[cfg(test)]
 mod tests {
-    use distchat_client::slash;
+    use distchat_client::execute::slash;
 
     use super::*;
 
@@ -376,6 +378,7 @@ mod tests {
         for line in lines {
             let answer = slash::read(line.clone()).command().unwrap().unwrap();
             let button = Button::for_answer(answer.clone()).expect(&line);
+            assert_eq!(crate::compat::line_of_answer(&button).as_ref(), Some(&line));
             assert_eq!(button.command(), Ok(answer), "{line}");
         }
     }

@@ -3,17 +3,19 @@
 mod buttons;
 mod output;
 
-use distchat_client::command::Command;
-use distchat_client::execute::{self, ExecutionContext, target};
-use distchat_client::files::FileAction;
-use distchat_client::policy::Policy;
-use distchat_client::private::secret;
-use distchat_client::question::{self, Answer, Question};
-use distchat_client::report::Report;
+use distchat_client::base::emoji;
+use distchat_client::execute::review;
+use distchat_client::execute::{self, ExecutionContext, slash, target};
+use distchat_client::features::files::FileAction;
+use distchat_client::features::nearby;
+use distchat_client::features::private::secret;
+use distchat_client::features::team::TeamAction;
+use distchat_client::features::team::rooms::TeamRooms;
+use distchat_client::model::command::Command;
+use distchat_client::model::policy::Policy;
+use distchat_client::model::question::{Answer, Question};
+use distchat_client::model::report::Report;
 use distchat_client::rpc::{Problem, operations};
-use distchat_client::team::TeamAction;
-use distchat_client::team::rooms::TeamRooms;
-use distchat_client::{emoji, nearby, slash};
 use distchat_node::{AuthorId, Page, Post, PostToken, RoomName};
 use serde::{Deserialize, Serialize};
 
@@ -58,7 +60,7 @@ impl Reply {
                 label
             }
         };
-        question.answers.iter().find(|answer| escaped(&answer.label) == *label).cloned()
+        question.answers.iter().find(|answer| escaped(&answer.full_label()) == *label).cloned()
     }
 }
 
@@ -154,7 +156,7 @@ impl Caller {
         room: Option<&RoomName>,
     ) -> Option<Question> {
         let command = parsed.as_ref().ok();
-        let mut question = question::about_line(&self.web.node, typed, command, room).await?;
+        let mut question = review::about_line(&self.web.node, typed, command, room).await?;
         if self.user.guest().is_some() {
             question.answers.retain(|answer| Some(&answer.command) == command);
         }
@@ -171,7 +173,7 @@ impl Caller {
             known.extend(node.rooms().into_iter().map(|info| info.name));
             known.extend(nearby::all_rooms(node, room).await.into_iter().map(|(name, _)| name));
         }
-        question::as_meant(line, &known)
+        review::as_meant(line, &known)
     }
 
     pub(super) fn context(&self, current: Option<RoomName>) -> ExecutionContext {

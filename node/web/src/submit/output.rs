@@ -1,14 +1,14 @@
 //! What the page gets back for a command.
 
-use distchat_client::clock::Clock;
-use distchat_client::command::{Agreed, Command};
-use distchat_client::private::PrivateAction;
-use distchat_client::private::report::PrivateReport;
-use distchat_client::question;
-use distchat_client::report::{OutputLine, Report};
-use distchat_client::team::rooms::TeamRooms;
-use distchat_client::team::{self, TeamReport};
-use distchat_client::text::TextView;
+use distchat_client::base::clock::Clock;
+use distchat_client::features::private::PrivateAction;
+use distchat_client::features::private::report::PrivateReport;
+use distchat_client::features::team::rooms::TeamRooms;
+use distchat_client::features::team::{self, TeamReport};
+use distchat_client::model::command::{Agreed, Command};
+use distchat_client::model::question;
+use distchat_client::model::report::{OutputLine, Report};
+use distchat_client::output::text::TextView;
 use distchat_node::RoomName;
 use serde::Serialize;
 
@@ -81,7 +81,7 @@ impl Form {
 impl Output {
     pub(super) fn asking(question: &question::Question) -> Self {
         let text = question.text.lines().map(escaped).collect();
-        let answers = question.answers.iter().map(|answer| escaped(&answer.label)).collect();
+        let answers = question.answers.iter().map(|answer| escaped(&answer.full_label())).collect();
         let question = Question { title: question.title, text, answers, invitees: question.invitees() };
         Self { question: Some(question), ..Self::default() }
     }

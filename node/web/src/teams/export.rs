@@ -2,8 +2,8 @@
 
 use std::path::PathBuf;
 
-use distchat_client::files::export::{self, ExportProgress, ExportRequest};
-use distchat_client::report::Report;
+use distchat_client::features::files::export::{self, ExportProgress, ExportRequest};
+use distchat_client::model::report::Report;
 use distchat_client::rpc::{Client, Problem, operations};
 use tokio::sync::{Mutex, watch};
 

@@ -2,10 +2,10 @@
 
 mod export;
 
-use distchat_client::private::former;
+use distchat_client::features::private::former;
+use distchat_client::features::team::lookup;
+use distchat_client::features::team::report::{name, role, standing};
 use distchat_client::rpc::{Client, Operation, Problem, operations};
-use distchat_client::team::lookup;
-use distchat_client::team::report::{name, role, standing};
 use distchat_node::{AuthorId, RoomName, TeamStanding};
 use serde::Serialize;
 

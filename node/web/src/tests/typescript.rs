@@ -18,8 +18,8 @@ const FOLDERS: [&str; 12] = [
     "../src/model",
     "../src/model/inbox",
     "../../crdt/src/sync/replica",
-    "../client/src/markup",
-    "../client/src/hooks",
+    "../client/src/base/markup",
+    "../client/src/rpc/hooks",
 ];
 const STRINGS: [&str; 9] =
     ["str", "String", "Key", "HexKey", "AuthorId", "RoomName", "Fingerprint", "Multiaddr", "PostToken"];

@@ -1,6 +1,6 @@
 //! Addresses, as users type them.
 
-use distchat_client::address::{local, remote};
+use distchat_client::base::address::{local, remote};
 
 /// An address that is accepted is printed in a form that is accepted as the same address.
 pub(super) fn run(bytes: &[u8]) {

@@ -1,6 +1,6 @@
 //! The body of a request to a webhook.
 
-use distchat_client::hooks::payload::{read, split};
+use distchat_client::rpc::hooks::payload::{read, split};
 use distchat_node::BotName;
 
 const MAX: usize = 300;

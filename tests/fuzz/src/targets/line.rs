@@ -1,8 +1,8 @@
 //! What a user or a script types: lines, commands, options.
 
-use distchat_client::slash::{self, ParsedLine};
-use distchat_client::stdio::input::{Splitter, StdinEvent};
-use distchat_client::units;
+use distchat_client::base::stdio::input::{Splitter, StdinEvent};
+use distchat_client::base::units;
+use distchat_client::execute::slash::{self, ParsedLine};
 use distchat_node::RoomName;
 
 /// Each line must mean something, or be refused with a reason.

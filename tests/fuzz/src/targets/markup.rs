@@ -1,6 +1,6 @@
 //! The markup of a message's text.
 
-use distchat_client::markup::{MAX_PARTS, SpanStyle, parse};
+use distchat_client::base::markup::{MAX_PARTS, SpanStyle, parse};
 
 /// Only markers may be left out, and only addresses of the web may become links.
 pub(super) fn run(bytes: &[u8]) {

@@ -1,6 +1,6 @@
 //! Text on its way to a user's screen.
 
-use distchat_client::escape;
+use distchat_client::base::escape;
 use distchat_tui::terminal::gate;
 use ratatui::{buffer::Buffer, layout::Rect, text::Line, widgets::Widget};
 

@@ -7,8 +7,8 @@ mod greeting;
 
 use std::{collections::BTreeSet, sync::LazyLock};
 
-use distchat_client::private::secret;
-use distchat_client::private::via::invitation::to_team;
+use distchat_client::features::private::secret;
+use distchat_client::features::private::via::invitation::to_team;
 use distchat_crdt::{
     AuthorId, Keypair, RoomName, Signer, private,
     team::{Invitation, TeamId, open_claim, open_parcel, seal_claim},

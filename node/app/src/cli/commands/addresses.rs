@@ -1,8 +1,8 @@
 //! `distchat addresses`: the addresses that this profile remembers.
 
 use clap::Args;
-use distchat_client::address;
-use distchat_client::command::Command;
+use distchat_client::base::address;
+use distchat_client::model::command::Command;
 use distchat_node::Multiaddr;
 
 /// List the remembered addresses of other computers, or forget one.

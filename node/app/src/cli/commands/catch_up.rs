@@ -1,7 +1,7 @@
 //! `--sync`: catching up with other nodes before a room is read.
 
 use clap::Args;
-use distchat_client::command::{Command, Listing};
+use distchat_client::model::command::{Command, Listing};
 
 /// Whether a command that reads a room catches up first.
 #[derive(Args, Clone, Copy, Debug, PartialEq, Eq)]

@@ -2,7 +2,7 @@
 
 use clap::Args;
 use clap_complete::Shell;
-use distchat_client::escape;
+use distchat_client::base::escape;
 
 use crate::cli::{args, help};
 

@@ -1,17 +1,17 @@
 //! What a command works with: the node, the options, the output, and the user's answers.
 
-use distchat_client::command::Command;
+use distchat_client::base::stdio::output::OutputClosed;
 use distchat_client::execute::{self, Outcome, warnings};
-use distchat_client::exit::Failure;
-use distchat_client::policy::{Asking, Policy, WaitPolicy};
-use distchat_client::printer::Printer;
-use distchat_client::private::{former, secret};
-use distchat_client::question::{self, Consent, Question};
-use distchat_client::report::Report;
+use distchat_client::features::private::{former, secret};
+use distchat_client::features::team::lookup;
+use distchat_client::features::team::rooms::TeamRooms;
+use distchat_client::model::command::Command;
+use distchat_client::model::policy::{Asking, Policy, WaitPolicy};
+use distchat_client::model::question::{self, Consent, Question};
+use distchat_client::model::report::Report;
+use distchat_client::output::printer::Printer;
 use distchat_client::rpc::Client;
-use distchat_client::stdio::output::OutputClosed;
-use distchat_client::team::lookup;
-use distchat_client::team::rooms::TeamRooms;
+use distchat_client::rpc::exit::Failure;
 use distchat_node::{ByteSize, RoomName};
 use tokio::sync::mpsc;
 
@@ -292,11 +292,11 @@ mod tests {
 
     use super::*;
     use crate::cli::args;
-    use distchat_client::exit::UNCONFIRMED;
-    use distchat_client::printer::OutputFormat;
+    use distchat_client::base::stdio::diagnostics::Diagnostics;
+    use distchat_client::base::stdio::output::SessionOutput;
+    use distchat_client::output::printer::OutputFormat;
     use distchat_client::rpc::FrontEnd;
-    use distchat_client::stdio::diagnostics::Diagnostics;
-    use distchat_client::stdio::output::SessionOutput;
+    use distchat_client::rpc::exit::UNCONFIRMED;
     use distchat_samples::room_name;
 
     /// A pipe whose reader has gone.

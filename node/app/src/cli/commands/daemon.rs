@@ -1,12 +1,12 @@
 //! `distchat daemon`: runs a node for other programs.
 
 use super::Context;
-use distchat_client::exit::Failure;
-use distchat_client::private;
-use distchat_client::private::report::PrivateReport;
-use distchat_client::report::Report;
+use distchat_client::execute::session;
+use distchat_client::features::private::report::PrivateReport;
+use distchat_client::features::{notify, private};
+use distchat_client::model::report::Report;
+use distchat_client::rpc::exit::Failure;
 use distchat_client::rpc::{Events, Notification};
-use distchat_client::{notify, session};
 use distchat_node::{Event, Update};
 
 /// Runs until a signal ends it, with notifications for new messages. Prints only that it is ready, and what [`is_news`] selects.

@@ -3,10 +3,9 @@
 use std::io::Write;
 
 use clap::Args;
-use distchat_client::exit::Failure;
-use distchat_client::stdio::output;
-use distchat_client::text::Wording;
-use distchat_client::{address, escape};
+use distchat_client::base::wording::Wording;
+use distchat_client::base::{address, escape};
+use distchat_client::rpc::exit::{self, Failure};
 use distchat_node::{Builder, Multiaddr};
 
 use crate::doctor::{self, worst};
@@ -44,7 +43,7 @@ impl Doctor {
         } else {
             doctor::text(&findings, Wording::of_stdout())
         };
-        output::print(&text)?;
+        exit::print(&text)?;
         match worst(&findings).exit_code() {
             0 => Ok(()),
             code => Err(Failure { message: String::new(), code }),

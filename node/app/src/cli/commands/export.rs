@@ -6,15 +6,15 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use clap::Args;
-use distchat_client::command::Command;
-use distchat_client::counts;
-use distchat_client::exit::Failure;
-use distchat_client::private::roll;
-use distchat_client::private::via::gaps;
-use distchat_client::question::room_name;
-use distchat_client::report::Report;
+use distchat_client::base::stdio::output::OutputClosed;
+use distchat_client::execute::slash::room_name;
+use distchat_client::features::private::roll;
+use distchat_client::features::private::via::gaps;
+use distchat_client::model::command::Command;
+use distchat_client::model::counts;
+use distchat_client::model::report::Report;
 use distchat_client::rpc::Room;
-use distchat_client::stdio::output::OutputClosed;
+use distchat_client::rpc::exit::Failure;
 use distchat_node::RoomName;
 use distchat_node::bundle::Writer;
 

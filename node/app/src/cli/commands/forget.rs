@@ -1,8 +1,8 @@
 //! `distchat forget`: deletes a room, or one author's messages in it, from this profile.
 
 use clap::Args;
-use distchat_client::command::Command;
-use distchat_client::question::room_name;
+use distchat_client::execute::slash::room_name;
+use distchat_client::model::command::Command;
 use distchat_node::RoomName;
 
 /// Delete a room from this computer, and free its space.

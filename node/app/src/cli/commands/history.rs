@@ -1,9 +1,9 @@
 //! `distchat history`: a room's messages, page by page.
 
 use clap::Args;
-use distchat_client::command::{self, Command, Listing};
-use distchat_client::question::room_name;
-use distchat_client::units::Moment;
+use distchat_client::base::units::Moment;
+use distchat_client::execute::slash::room_name;
+use distchat_client::model::command::{self, Command, Listing};
 use distchat_node::RoomName;
 
 use super::catch_up::CatchUp;

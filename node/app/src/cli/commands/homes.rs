@@ -2,8 +2,8 @@
 
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
-use distchat_client::command::Command;
-use distchat_client::homes::HomeAction;
+use distchat_client::features::homes::HomeAction;
+use distchat_client::model::command::Command;
 use distchat_node::RoomName;
 
 /// Trust this network, so that anybody on it can join a public room.

@@ -1,9 +1,10 @@
 //! `distchat hook`: webhooks.
 
 use clap::Args;
-use distchat_client::command::Command;
-use distchat_client::exit::Failure;
-use distchat_client::hooks::{self, HookAction};
+use distchat_client::features::hooks::HookAction;
+use distchat_client::model::command::Command;
+use distchat_client::rpc::exit::Failure;
+use distchat_client::rpc::hooks;
 use distchat_node::RoomName;
 
 use super::{Context, lists_people};

@@ -7,8 +7,8 @@ use std::io::{BufReader, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use distchat_client::exit::Failure;
-use distchat_client::report::Report;
+use distchat_client::model::report::Report;
+use distchat_client::rpc::exit::Failure;
 use distchat_client::rpc::{Bytes, IMPORT_PAGE, Room, listed_len};
 use distchat_node::bundle::{Part, Reader, Tally, author_of};
 use distchat_node::{Imported, RoomName};

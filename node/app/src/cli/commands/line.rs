@@ -1,9 +1,9 @@
 //! The commands for single lines: editing, deleting and pinning.
 
 use clap::{Args, Subcommand};
-use distchat_client::command::{Command, KEY_CHOSEN_LATER, Listing};
-use distchat_client::question::room_name;
-use distchat_client::units;
+use distchat_client::base::units;
+use distchat_client::execute::slash::room_name;
+use distchat_client::model::command::{Command, KEY_CHOSEN_LATER, Listing};
 use distchat_node::{Post, RoomName};
 
 use super::catch_up::CatchUp;

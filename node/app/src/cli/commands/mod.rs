@@ -32,12 +32,12 @@ mod verify;
 mod web;
 
 use clap::Subcommand;
-use distchat_client::command::Command;
-use distchat_client::devices::old_key;
 use distchat_client::execute::warnings;
-use distchat_client::exit::Failure;
+use distchat_client::features::devices::old_key;
+use distchat_client::features::team::groups;
+use distchat_client::model::command::Command;
 use distchat_client::rpc::FrontEnd;
-use distchat_client::team::groups;
+use distchat_client::rpc::exit::Failure;
 use distchat_node::RoomName;
 
 use self::context::IfNewRoom;

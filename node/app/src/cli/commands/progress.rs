@@ -4,8 +4,8 @@ use std::fmt::Write;
 use std::io::IsTerminal;
 use std::time::Duration;
 
-use distchat_client::escape;
-use distchat_client::files::report::pace;
+use distchat_client::base::escape;
+use distchat_client::features::files::report::pace;
 use indicatif::{HumanCount, ProgressBar, ProgressDrawTarget, ProgressState, ProgressStyle};
 
 const REDRAW_INTERVAL: Duration = Duration::from_millis(200);

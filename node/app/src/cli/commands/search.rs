@@ -1,8 +1,8 @@
 //! `distchat search`: finding messages in all rooms.
 
 use clap::Args;
-use distchat_client::command::Command;
-use distchat_client::units::Moment;
+use distchat_client::base::units::Moment;
+use distchat_client::model::command::Command;
 use distchat_node::Query;
 
 use crate::cli::args;

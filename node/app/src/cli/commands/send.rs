@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use clap::Args;
-use distchat_client::command::{Command, DeliveryWait};
+use distchat_client::base::stdio::input::{ENDLESS, LONGEST, NOT_UTF8, StdinEvent};
+use distchat_client::base::units;
 use distchat_client::execute;
-use distchat_client::exit::Failure;
-use distchat_client::outbox::{Finished, Outbox};
-use distchat_client::question::room_name;
-use distchat_client::report::Report;
-use distchat_client::stdio::input::{ENDLESS, LONGEST, NOT_UTF8, StdinEvent};
-use distchat_client::units;
+use distchat_client::execute::outbox::{Finished, Outbox};
+use distchat_client::execute::slash::room_name;
+use distchat_client::model::command::{Command, DeliveryWait};
+use distchat_client::model::report::Report;
+use distchat_client::rpc::exit::Failure;
 use distchat_node::{Key, MAX_BODY, Message, Post, PostToken, RoomName};
 
 use super::Context;

@@ -1,9 +1,9 @@
 //! `distchat team`.
 
 use clap::Args;
-use distchat_client::command::Command;
-use distchat_client::exit::Failure;
-use distchat_client::team::TeamAction;
+use distchat_client::features::team::TeamAction;
+use distchat_client::model::command::Command;
+use distchat_client::rpc::exit::Failure;
 
 use super::Context;
 use super::private::pasted;

@@ -1,11 +1,11 @@
 //! `distchat verify`: checks every byte of the histories, or a person's key.
 
 use clap::Args;
-use distchat_client::command::Command;
-use distchat_client::exit::Failure;
-use distchat_client::private::PrivateAction;
-use distchat_client::report::Report;
+use distchat_client::features::private::PrivateAction;
+use distchat_client::model::command::Command;
+use distchat_client::model::report::Report;
 use distchat_client::rpc::Step;
+use distchat_client::rpc::exit::Failure;
 use distchat_node::Trust;
 
 use super::Context;

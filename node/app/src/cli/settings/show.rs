@@ -3,8 +3,8 @@
 use std::ffi::OsString;
 use std::fmt::Write;
 
-use distchat_client::escape;
-use distchat_client::private::secret;
+use distchat_client::base::escape;
+use distchat_client::features::private::secret;
 use serde::Serialize;
 use serde_json::Value;
 

@@ -3,10 +3,10 @@
 use std::io::IsTerminal;
 use std::time::Duration;
 
-use distchat_client::exit::Failure;
-use distchat_client::policy::Stdin;
-use distchat_client::question::{Consent, Question};
-use distchat_client::stdio::input::{self, LONGEST, StdinEvent};
+use distchat_client::base::stdio::input::{self, LONGEST, StdinEvent};
+use distchat_client::model::policy::Stdin;
+use distchat_client::model::question::{Consent, Question};
+use distchat_client::rpc::exit::Failure;
 
 /// How long a question that can give up waits for the first key.
 const FIRST_KEY_TIMEOUT: Duration = Duration::from_secs(10);
@@ -140,7 +140,7 @@ mod terminal {
     use rustix::process::getpgrp;
     use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcgetpgrp, tcsetattr};
 
-    use distchat_client::stdio::input::wait_for_stdin;
+    use distchat_client::base::stdio::input::wait_for_stdin;
 
     use super::Keystrokes;
 

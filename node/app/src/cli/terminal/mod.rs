@@ -3,8 +3,8 @@
 pub(super) mod answers;
 pub(super) mod paste;
 
-use distchat_client::exit::Failure;
-use distchat_client::stdio::input::Stdin;
+use distchat_client::base::stdio::input::Stdin;
+use distchat_client::rpc::exit::Failure;
 
 /// Starts reading stdin. The reading ends at the first line of more than `limit` bytes.
 pub(super) fn stdin(limit: usize) -> Result<Stdin, Failure> {

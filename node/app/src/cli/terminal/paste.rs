@@ -3,8 +3,8 @@
 use std::io::IsTerminal;
 use std::time::Duration;
 
-use distchat_client::exit::Failure;
-use distchat_client::stdio::input::{LONGEST, StdinEvent};
+use distchat_client::base::stdio::input::{LONGEST, StdinEvent};
+use distchat_client::rpc::exit::Failure;
 
 /// How many bytes are read.
 const MAX_BYTES: usize = 1 << 20;

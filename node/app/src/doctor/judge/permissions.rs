@@ -1,6 +1,6 @@
 //! The permissions of macOS. A command cannot test them, so they are always named, and do not change the exit code.
 
-use distchat_client::system::System;
+use distchat_client::base::system::System;
 
 use super::remedies::MAC_LOCAL_NETWORK;
 use crate::doctor::finding::Finding;

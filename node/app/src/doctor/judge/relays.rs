@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use distchat_client::clock;
-use distchat_client::private::report::{after_move, moved_on};
-use distchat_client::private::via::mailbox::is_connected;
+use distchat_client::base::clock;
+use distchat_client::features::private::report::{after_move, moved_on};
+use distchat_client::features::private::via::mailbox::is_connected;
 use distchat_node::{FarPeer, Nat, PunchFailure, RelayState, RoomRelay};
 
 use crate::doctor::finding::{Finding, Severity};

@@ -1,6 +1,6 @@
 //! The tools and settings with which each system's users carry out a remedy.
 
-use distchat_client::system::System::{self, Linux, MacOs, Windows};
+use distchat_client::base::system::System::{self, Linux, MacOs, Windows};
 
 /// The remedies for this machine. Those for a peer name no tools, because its system is unknown.
 pub(super) const HERE: Remedies = Remedies(System::CURRENT);

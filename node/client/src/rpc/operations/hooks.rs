@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use distchat_node::{BotName, RoomName};
 
 use super::ClientSession;
-use crate::hooks::{Hook, HookError, KeepOpen};
+use crate::rpc::hooks::{Hook, HookError, KeepOpen};
 use crate::rpc::visits::Visits;
 use crate::rpc::{Problem, operations};
 

@@ -33,7 +33,7 @@ pub use self::node::Seen;
 use super::operation::Operation;
 use super::problem::Problem;
 use super::visits::{RoomVisitor, Visits};
-use crate::hooks::Hooks;
+use crate::rpc::hooks::Hooks;
 
 pub const TABLES: &[&[Operation<ClientSession>]] = &[
     rooms::OPERATIONS,

@@ -6,7 +6,7 @@ use distchat_node::{
 };
 
 use super::ClientSession;
-use crate::rpc::base64::Bytes;
+use crate::base::base64::Bytes;
 use crate::rpc::wire::{EXPORT_PAGE, Exported, PAGE};
 use crate::rpc::{Problem, operations};
 

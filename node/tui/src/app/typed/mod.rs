@@ -2,14 +2,17 @@
 
 mod target;
 
-use distchat_client::command::Command;
-use distchat_client::emoji;
-use distchat_client::private::{PrivateAction, secret};
-use distchat_client::question::readers::PublicJoin;
-use distchat_client::question::{self, Question, switch, typed};
-use distchat_client::report::COPIES_STAY;
-use distchat_client::slash;
-use distchat_client::team::TeamAction;
+use distchat_client::base::emoji;
+use distchat_client::execute::review;
+use distchat_client::execute::review::attempt;
+use distchat_client::execute::review::typed;
+use distchat_client::execute::slash;
+use distchat_client::features::private::{PrivateAction, secret};
+use distchat_client::features::team::TeamAction;
+use distchat_client::model::command::Command;
+use distchat_client::model::question::readers::PublicJoin;
+use distchat_client::model::question::{Question, switch};
+use distchat_client::model::report::COPIES_STAY;
 use distchat_node::{Body, Delivery, Key, Page, Post, RoomName};
 
 use super::{App, Effect, IoRequest};
@@ -50,7 +53,7 @@ impl App {
         if self.room_switch.is_pending() {
             return self.error_notice("the other room is not open yet, so this was not sent");
         }
-        let text = question::as_meant(&self.input.editor.take(), &self.known_rooms());
+        let text = review::as_meant(&self.input.editor.take(), &self.known_rooms());
         self.dismiss_notices();
         self.input.history.add(&text, self.rooms.current_name());
         let parsed = slash::read_typed(emoji::expand(&text)).command();
@@ -83,7 +86,7 @@ impl App {
 
         // This comes after `check_room`, because it concerns only the texts that follow.
         let tries_to_switch =
-            about_join.is_some() || switch::is_attempt(text, room.as_ref(), switch::LineOrigin::Screen);
+            about_join.is_some() || attempt::is_attempt(text, room.as_ref(), attempt::LineOrigin::Screen);
         if tries_to_switch {
             self.room_switch.user_expects_other_room();
         }

@@ -1,8 +1,8 @@
 //! Chooses and shows a command's *target*: the message that it refers to.
 
-use distchat_client::command::Command;
-use distchat_client::escape::visible_start;
+use distchat_client::base::escape::visible_start;
 use distchat_client::execute::target::{self, DefaultTarget};
+use distchat_client::model::command::Command;
 use distchat_node::{Key, Post};
 
 use super::{NO_ROOM, NOTHING_SELECTED};

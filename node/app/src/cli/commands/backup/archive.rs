@@ -7,8 +7,8 @@ use std::path::{Component, Path, PathBuf};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use data_encoding::HEXLOWER;
-use distchat_client::files::untar;
-use distchat_client::system::owner_only;
+use distchat_client::base::system::owner_only;
+use distchat_client::features::files::untar;
 use ring::digest::{Context, SHA256};
 use serde::{Deserialize, Serialize};
 

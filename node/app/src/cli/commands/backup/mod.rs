@@ -13,11 +13,11 @@ use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
 
-use distchat_client::exit::Failure;
-use distchat_client::printer::Printer;
-use distchat_client::report::Report;
-use distchat_client::stdio::output::OutputClosed;
-use distchat_client::system::signals::Signals;
+use distchat_client::base::stdio::output::OutputClosed;
+use distchat_client::base::system::signals::Signals;
+use distchat_client::model::report::Report;
+use distchat_client::output::printer::Printer;
+use distchat_client::rpc::exit::Failure;
 use distchat_node::Config;
 use tokio_util::sync::CancellationToken;
 

@@ -5,12 +5,12 @@ use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use distchat_client::backup::record::BackupRecord;
-use distchat_client::exit::{DAMAGED, Failure, USAGE};
-use distchat_client::report::{BackupReport, Report};
+use distchat_client::base::system::owner_only;
+use distchat_client::base::wording::Wording;
+use distchat_client::features::backup::record::BackupRecord;
+use distchat_client::model::report::{BackupReport, Report};
+use distchat_client::rpc::exit::{DAMAGED, Failure, USAGE};
 use distchat_client::rpc::{HistoryProblem, Step};
-use distchat_client::system::owner_only;
-use distchat_client::text::Wording;
 use distchat_node::{AuthorId, Config, Node};
 use tokio::task::block_in_place;
 
@@ -82,7 +82,7 @@ impl Restore {
         let is_intact = |room: &Report| matches!(room, Report::Judged(judged) if judged.problems.is_empty());
         // A person is told only of the damaged rooms.
         reports.extend(rooms.into_iter().filter(|room| !is_for_person || !is_intact(room)));
-        if let Some(hooks) = distchat_client::hooks::names_in(&directory).await {
+        if let Some(hooks) = distchat_client::rpc::hooks::names_in(&directory).await {
             let notice = format!("the backup's webhooks work again, also those that you have removed since: {hooks}");
             reports.push(Report::Notice(notice));
         }

@@ -5,13 +5,13 @@ use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use distchat_client::backup::record::{self, BackupRecord};
-use distchat_client::clock;
-use distchat_client::devices::old_key::RETIRING_FILE;
-use distchat_client::exit::{DAMAGED, Failure, NOTHING};
-use distchat_client::files::secrets::check_no_profile;
-use distchat_client::report::{BackupReport, Report};
-use distchat_client::system::owner_only;
+use distchat_client::base::clock;
+use distchat_client::base::system::owner_only;
+use distchat_client::features::backup::record::{self, BackupRecord};
+use distchat_client::features::devices::old_key::RETIRING_FILE;
+use distchat_client::features::files::secrets::check_no_profile;
+use distchat_client::model::report::{BackupReport, Report};
+use distchat_client::rpc::exit::{DAMAGED, Failure, NOTHING};
 use distchat_node::inspect;
 use tokio::task::block_in_place;
 

@@ -8,7 +8,7 @@ use std::fs::{self, File, TryLockError};
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
-use distchat_client::system::owner_only;
+use distchat_client::base::system::owner_only;
 
 /// The folder. Dropping it removes it.
 pub(super) struct Scratch {

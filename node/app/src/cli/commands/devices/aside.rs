@@ -3,9 +3,9 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use distchat_client::exit::Failure;
-use distchat_client::question::{self, Question};
-use distchat_client::service::Service;
+use distchat_client::features::service::Service;
+use distchat_client::model::question::{self, Question};
+use distchat_client::rpc::exit::Failure;
 use tokio::task::block_in_place;
 
 use crate::cli::commands::export::sync_name;

@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use clap::Args;
-use distchat_client::devices::giving::{self, MAX_GRANTED_ROOMS};
-use distchat_client::devices::report::DeviceReport;
-use distchat_client::escape::visible;
-use distchat_client::exit::{Failure, IN_USE};
-use distchat_client::question::{self, Question};
-use distchat_client::report::Report;
+use distchat_client::base::escape::visible;
+use distchat_client::base::units::seconds;
+use distchat_client::features::devices::giving::{self, MAX_GRANTED_ROOMS};
+use distchat_client::features::devices::report::DeviceReport;
+use distchat_client::model::question::{self, Question};
+use distchat_client::model::report::Report;
+use distchat_client::rpc::exit::{Failure, IN_USE};
 use distchat_client::rpc::{Client, Problem};
-use distchat_client::units::seconds;
 use distchat_node::{Builder, Config, DeviceError, LinkCode, LinkState, Linked};
 use tokio::time::sleep;
 

@@ -7,8 +7,8 @@ mod retiring;
 mod teams;
 
 use clap::Args;
-use distchat_client::command::Command;
-use distchat_client::devices::DeviceAction;
+use distchat_client::features::devices::DeviceAction;
+use distchat_client::model::command::Command;
 
 pub(crate) use self::{link::Link, retire::Retire};
 

@@ -12,17 +12,17 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use distchat_client::catch_up;
-use distchat_client::devices::report::DeviceReport;
-use distchat_client::devices::{RETIRING, old_key};
-use distchat_client::exit::{Failure, IN_USE};
-use distchat_client::private::former;
-use distchat_client::private::report::{PrivateReport, moved_on};
-use distchat_client::private::roll::Roll;
-use distchat_client::question::{Consent, Question};
-use distchat_client::report::Report;
+use distchat_client::base::units::Moment;
+use distchat_client::features::catch_up;
+use distchat_client::features::devices::report::DeviceReport;
+use distchat_client::features::devices::{RETIRING, old_key};
+use distchat_client::features::private::former;
+use distchat_client::features::private::report::{PrivateReport, moved_on};
+use distchat_client::features::private::roll::Roll;
+use distchat_client::model::question::{Consent, Question};
+use distchat_client::model::report::Report;
+use distchat_client::rpc::exit::{Failure, IN_USE};
 use distchat_client::rpc::{Client, FrontEnd, Problem};
-use distchat_client::units::Moment;
 use distchat_node::{
     AuthorId, Builder, Config, DeviceError, Exclusion, Member, Move, Node, Person, RoomName, Secret, Timestamp,
 };
@@ -236,7 +236,7 @@ impl Retire {
             context.notice(format!("this key has already been replaced by {keys}; {advice}")).await?;
         }
         if let Some(profile) = context.client.directory()
-            && let Some(hooks) = distchat_client::hooks::names_in(profile).await
+            && let Some(hooks) = distchat_client::rpc::hooks::names_in(profile).await
         {
             context
                 .notice(format!(

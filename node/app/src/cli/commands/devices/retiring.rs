@@ -4,9 +4,9 @@ use std::fs;
 use std::io::{self, ErrorKind, Write};
 use std::path::Path;
 
-use distchat_client::devices::old_key::RETIRING_FILE as FILE;
-use distchat_client::exit::Failure;
-use distchat_client::system::owner_only;
+use distchat_client::base::system::owner_only;
+use distchat_client::features::devices::old_key::RETIRING_FILE as FILE;
+use distchat_client::rpc::exit::Failure;
 use distchat_node::{Acquaintance, AuthorId, Person, RoomName, inspect};
 use serde::{Deserialize, Serialize};
 

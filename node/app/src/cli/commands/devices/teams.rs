@@ -5,11 +5,11 @@
 
 use std::time::Duration;
 
-use distchat_client::devices::old_key;
-use distchat_client::exit::Failure;
-use distchat_client::private::report::person;
-use distchat_client::question::{Consent, Question};
-use distchat_client::team::sync;
+use distchat_client::features::devices::old_key;
+use distchat_client::features::private::report::person;
+use distchat_client::features::team::sync;
+use distchat_client::model::question::{Consent, Question};
+use distchat_client::rpc::exit::Failure;
 use distchat_node::{AuthorId, Builder, Config, DeviceError, OutdatedTeam, Role};
 
 use crate::cli::commands::{Context, service};

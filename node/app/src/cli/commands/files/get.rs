@@ -4,15 +4,15 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use distchat_client::catch_up;
-use distchat_client::exit::Failure;
-use distchat_client::files::batch::Batch;
-use distchat_client::files::find::{self, RequestedFiles};
-use distchat_client::files::get::SaveTarget;
-use distchat_client::files::{TransferProgress, blocking, no_holder_report};
-use distchat_client::question::room_name;
+use distchat_client::base::units;
+use distchat_client::execute::slash::room_name;
+use distchat_client::features::catch_up;
+use distchat_client::features::files::batch::Batch;
+use distchat_client::features::files::find::{self, RequestedFiles};
+use distchat_client::features::files::get::SaveTarget;
+use distchat_client::features::files::{TransferProgress, blocking, no_holder_report};
+use distchat_client::rpc::exit::Failure;
 use distchat_client::rpc::{Problem, Room};
-use distchat_client::units;
 use distchat_node::{FileState, RoomName, SharedFile, SyncState};
 use futures::FutureExt;
 use tokio::sync::Notify;
@@ -136,7 +136,7 @@ impl Get {
         let reports =
             saved.map_err(|problem| if problem.code == "unread" { Failure::unread() } else { problem.into() })?;
         for report in reports {
-            context.say_if_read(&report).await?;
+            context.say_if_read(&report.into()).await?;
         }
         Ok(())
     }

@@ -6,13 +6,13 @@ mod share;
 use std::time::Duration;
 
 use clap::Args;
-use distchat_client::command::{Command, Listing};
-use distchat_client::escape::visible_start;
-use distchat_client::exit::Failure;
-use distchat_client::files::deposit;
-use distchat_client::files::report::FileReport;
-use distchat_client::question::room_name;
-use distchat_client::report::Report;
+use distchat_client::base::escape::visible_start;
+use distchat_client::execute::slash::room_name;
+use distchat_client::features::files::deposit;
+use distchat_client::features::files::report::FileReport;
+use distchat_client::model::command::{Command, Listing};
+use distchat_client::model::report::Report;
+use distchat_client::rpc::exit::Failure;
 use distchat_node::RoomName;
 
 pub(crate) use self::get::Get;

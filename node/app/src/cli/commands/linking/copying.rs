@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use distchat_client::catch_up;
-use distchat_client::exit::Failure;
+use distchat_client::features::catch_up;
+use distchat_client::rpc::exit::Failure;
 use distchat_client::rpc::{Client, Problem};
 use distchat_node::{FileState, RoomName, SharedFile, Standing, SyncState};
 use futures::future::join_all;
@@ -42,7 +42,8 @@ pub(in crate::cli::commands) async fn copy_all(
     // More decisions may have come meanwhile.
     node.agree_now().await?;
     for team in node.teams().await? {
-        distchat_client::team::sync::wait(node, &team.name, until.saturating_duration_since(Instant::now())).await?;
+        distchat_client::features::team::sync::wait(node, &team.name, until.saturating_duration_since(Instant::now()))
+            .await?;
     }
     let rooms = [joined.to_vec(), left.to_vec(), node.aliases().await?].concat();
     Ok(copy(node, &rooms, linger).await?)

@@ -4,9 +4,9 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use distchat_client::exit::Failure;
+use distchat_client::features::service::Service;
+use distchat_client::rpc::exit::Failure;
 use distchat_client::rpc::{Client, FrontEnd};
-use distchat_client::service::Service;
 use distchat_node::{AuthorId, Builder, DeviceError, LinkCode, Multiaddr};
 use distchat_web::{LinkOrder, LinkProgress, Linking};
 use tokio::task::block_in_place;

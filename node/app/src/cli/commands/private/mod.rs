@@ -3,13 +3,13 @@
 pub(super) mod pasted;
 
 use clap::Subcommand;
-use distchat_client::command::Command;
-use distchat_client::exit::Failure;
-use distchat_client::private::invitees::Invitees;
-use distchat_client::private::moving::Moving;
-use distchat_client::private::via::{RelaySource, Via};
-use distchat_client::private::{self, PrivateAction};
-use distchat_client::units;
+use distchat_client::base::units;
+use distchat_client::features::private::invitees::Invitees;
+use distchat_client::features::private::moving::Moving;
+use distchat_client::features::private::via::{RelaySource, Via};
+use distchat_client::features::private::{self, PrivateAction};
+use distchat_client::model::command::Command;
+use distchat_client::rpc::exit::Failure;
 use distchat_node::{Lifetime, RoomName, Secret};
 
 use super::context::Context;

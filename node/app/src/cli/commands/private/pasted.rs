@@ -1,7 +1,7 @@
 //! Reads the text with an invitation or a relay's address from stdin. It may be a whole mail.
 
-use distchat_client::exit::Failure;
-use distchat_client::private::{secret, via};
+use distchat_client::features::private::{secret, via};
+use distchat_client::rpc::exit::Failure;
 use distchat_node::RelayAddress;
 
 use crate::cli::commands::context::Context;

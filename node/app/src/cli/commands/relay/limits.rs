@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use clap::Args;
-use distchat_client::units::{lifetime, rate, size};
+use distchat_client::base::units::{lifetime, rate, size};
 use distchat_node::{Lifetime, relay};
 
 #[derive(Args, Clone, Debug, PartialEq, Eq)]

@@ -11,11 +11,10 @@ use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use distchat_client::escape::visible;
-use distchat_client::exit::Failure;
-use distchat_client::stdio::diagnostics::Diagnostics;
-use distchat_client::stdio::output;
-use distchat_client::system::signals::Signals;
+use distchat_client::base::escape::visible;
+use distchat_client::base::stdio::diagnostics::Diagnostics;
+use distchat_client::base::system::signals::Signals;
+use distchat_client::rpc::exit::{self, Failure};
 use distchat_node::relay::{self, RelayError};
 use distchat_node::{Config, Multiaddr, RelayAddress};
 use distchat_web::metrics::{Exporter, Families};
@@ -161,7 +160,7 @@ impl Relay {
         let object = json!({"event": "relay", "address": shown, "relay": address.place(), "metrics": metrics});
         let line = if json { Some(object.to_string()) } else { shown };
         let Some(line) = line else { return Ok(()) };
-        output::print(&format!("{line}\n"))
+        exit::print(&format!("{line}\n"))
     }
 
     fn advice(&self, place: &str, metrics: Option<String>) -> Vec<String> {
@@ -198,7 +197,7 @@ fn saved_address(directory: &Path, replaces_token: bool) -> Result<RelayAddress,
         let flag = if replaces_token { "--new-token" } else { "--address" };
         if let Some(hint) = install::hint_if_installed(flag) {
             let message = format!("there is no relay in {}; {hint}", directory.display());
-            return Err(Failure { message, code: distchat_client::exit::NOTHING });
+            return Err(Failure { message, code: distchat_client::rpc::exit::NOTHING });
         }
     }
     result.map_err(Failure::from)

@@ -3,8 +3,8 @@
 use std::io::IsTerminal;
 use std::process::{Command, Stdio};
 
-use distchat_client::notify::desktop::APP_NAME_OPTION;
-use distchat_client::system::System;
+use distchat_client::base::system::System;
+use distchat_client::features::notify::desktop::APP_NAME_OPTION;
 
 use super::{Service, ServiceAction, Verb};
 use crate::cli::{args, mac_app};

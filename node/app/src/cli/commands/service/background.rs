@@ -3,8 +3,8 @@
 
 use std::ffi::OsString;
 
-use distchat_client::exit::Failure;
-use distchat_client::service::Service;
+use distchat_client::features::service::Service;
+use distchat_client::rpc::exit::Failure;
 
 use super::{Addresses, ServiceAction, Verb, report};
 use crate::cli::args::{Args, EarlyExit};

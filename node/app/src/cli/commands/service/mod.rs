@@ -11,15 +11,14 @@ use std::io::IsTerminal;
 use std::time::Duration;
 
 use clap::Subcommand;
-use distchat_client::escape::visible;
-use distchat_client::exit::{Failure, IN_USE};
-use distchat_client::files::blocking;
-use distchat_client::printer::Printer;
-use distchat_client::question::{Consent, Question};
+use distchat_client::base::escape::visible;
+use distchat_client::base::stdio::diagnostics::Diagnostics;
+use distchat_client::features::files::blocking;
+use distchat_client::features::service::{self, ServedPage, upgrade};
+use distchat_client::model::question::{Consent, Question};
+use distchat_client::output::printer::Printer;
+use distchat_client::rpc::exit::{self, Failure, IN_USE};
 use distchat_client::rpc::{Client, FrontEnd, running_node};
-use distchat_client::service::{self, ServedPage, upgrade};
-use distchat_client::stdio::diagnostics::Diagnostics;
-use distchat_client::stdio::output;
 
 use super::context::IfNewRoom;
 use super::web::{self, Addresses, Web, opener};
@@ -138,7 +137,7 @@ impl<'a> NodelessContext<'a> {
             }
             report::text(&status, &others, self.args)
         };
-        blocking(move || Ok(output::print(&text))).await??;
+        blocking(move || Ok(exit::print(&text))).await??;
         if !stops {
             return Ok(());
         }

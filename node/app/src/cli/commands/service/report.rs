@@ -1,7 +1,7 @@
 //! The status of the background program, as text and as JSON.
 
-use distchat_client::escape;
-use distchat_client::service::{Holder, Profile, Service, Status};
+use distchat_client::base::escape;
+use distchat_client::features::service::{Holder, Profile, Service, Status};
 
 use crate::cli::args::Args;
 

@@ -5,7 +5,7 @@ use std::io::{self, ErrorKind, Read, Write};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use distchat_client::exit::{Failure, IN_USE};
+use distchat_client::rpc::exit::{Failure, IN_USE};
 use distchat_node::Cursor;
 
 /// A longer file is no cursor.

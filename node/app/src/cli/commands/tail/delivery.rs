@@ -5,9 +5,9 @@
 
 use std::time::{Duration, Instant};
 
-use distchat_client::exit::Failure;
-use distchat_client::report::Report;
-use distchat_client::stdio::output;
+use distchat_client::base::stdio::output;
+use distchat_client::model::report::Report;
+use distchat_client::rpc::exit::Failure;
 use distchat_node::Cursor;
 use tokio::runtime::Handle;
 use tokio::task::block_in_place;

@@ -13,13 +13,13 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use clap::Args;
-use distchat_client::command::{HistorySelection, Listing};
-use distchat_client::exit::Failure;
-use distchat_client::question::room_name;
-use distchat_client::report::Report;
+use distchat_client::base::stdio::output;
+use distchat_client::base::units::Moment;
+use distchat_client::execute::slash::room_name;
+use distchat_client::model::command::{HistorySelection, Listing};
+use distchat_client::model::report::Report;
+use distchat_client::rpc::exit::Failure;
 use distchat_client::rpc::{Notification, Problem, Room};
-use distchat_client::stdio::output;
-use distchat_client::units::Moment;
 use distchat_node::{Change, Event, Key, Line, MessageId, Page, RoomName, Update};
 
 use super::Context;

@@ -3,10 +3,10 @@
 use std::collections::HashSet;
 use std::path::Path;
 
-use distchat_client::exit::Failure;
-use distchat_client::report::Report;
+use distchat_client::base::stdio::output;
+use distchat_client::model::report::Report;
+use distchat_client::rpc::exit::Failure;
 use distchat_client::rpc::{Events, Notification, Problem, Room};
-use distchat_client::stdio::output;
 use distchat_node::{Arrival, ArrivalPage, Cursor, Line, MessageId, Page, Standing, Update};
 use tokio::task::block_in_place;
 

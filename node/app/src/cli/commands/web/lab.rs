@@ -1,10 +1,9 @@
 //! `distchat lab`: serves the lab, or checks its lessons.
 
 use clap::Args;
-use distchat_client::exit::Failure;
-use distchat_client::files::blocking;
-use distchat_client::stdio::diagnostics::Diagnostics;
-use distchat_client::stdio::output;
+use distchat_client::base::stdio::diagnostics::Diagnostics;
+use distchat_client::features::files::blocking;
+use distchat_client::rpc::exit::{self, Failure};
 use distchat_lab::lessons::LESSONS;
 use distchat_lab::play::checker::{Agreement, CheckerVerdict};
 use distchat_lab::play::play;
@@ -44,7 +43,7 @@ impl Lab {
         }
         let url = server.url();
         let line = if json { json!({ "event": "lab", "url": url }).to_string() } else { format!("the lab: {url}") };
-        blocking(move || Ok(output::print(&(line + "\n")))).await??;
+        blocking(move || Ok(exit::print(&(line + "\n")))).await??;
         let opening = async {
             if !self.no_open
                 && let Err(error) = opener::open(url).await
@@ -73,7 +72,7 @@ fn check(json: bool) -> Result<(), Failure> {
             }
         }
     }
-    output::print(&text)?;
+    exit::print(&text)?;
     if failed.is_empty() {
         return Ok(());
     }

@@ -7,15 +7,14 @@ use std::io::IsTerminal;
 use std::net::SocketAddr;
 
 use clap::Args;
-use distchat_client::execute::receive_left_rooms;
-use distchat_client::exit::Failure;
-use distchat_client::files::blocking;
-use distchat_client::notify;
-use distchat_client::private::secret;
-use distchat_client::report::Report;
+use distchat_client::execute::{receive_left_rooms, session};
+use distchat_client::features::files::blocking;
+use distchat_client::features::notify;
+use distchat_client::features::private::secret;
+use distchat_client::features::service::Service;
+use distchat_client::model::report::Report;
 use distchat_client::rpc::FrontEnd;
-use distchat_client::service::Service;
-use distchat_client::session;
+use distchat_client::rpc::exit::Failure;
 use distchat_node::{RoomName, StateChange};
 use distchat_web::{self, CODE_MINUTES, LinkProgress, PublicUrl, Server, WebOptions};
 

@@ -6,7 +6,7 @@ use std::io;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
-use distchat_client::exit::{Failure, IN_USE};
+use distchat_client::rpc::exit::{Failure, IN_USE};
 use distchat_node::relay::{self, RelayError};
 use distchat_node::{Config, Multiaddr, RelayAddress};
 

@@ -11,7 +11,7 @@ mod unit;
 use std::fs::File;
 use std::path::Path;
 
-use distchat_client::exit::Failure;
+use distchat_client::rpc::exit::Failure;
 use distchat_node::relay;
 use distchat_node::{Config, RelayAddress};
 

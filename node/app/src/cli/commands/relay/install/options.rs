@@ -3,7 +3,7 @@
 use std::ffi::OsString;
 
 use clap::{ArgMatches, Args as _, Command};
-use distchat_client::exit::Failure;
+use distchat_client::rpc::exit::Failure;
 use distchat_node::{Config, Lifetime, Multiaddr};
 
 use crate::cli::args::{self, EarlyExit};

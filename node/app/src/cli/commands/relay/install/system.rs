@@ -6,7 +6,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use distchat_client::exit::Failure;
+use distchat_client::rpc::exit::Failure;
 use tempfile::NamedTempFile;
 
 use crate::cli::commands::relay::no_systemd;

@@ -7,7 +7,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::path::{Path, PathBuf};
 
-use distchat_client::exit::Failure;
+use distchat_client::rpc::exit::Failure;
 
 use super::system;
 

@@ -1,0 +1,198 @@
+//! Handing a script's posts over to the members and the relay, and saying how far they have come.
+//!
+//! A direct message is *carried* once another node has it in an envelope.
+
+use distchat_node::{Key, RoomName, RoomRelay};
+use tokio::time::{sleep, timeout};
+
+use super::run::Run;
+use crate::execute::waiting::POLL_INTERVAL;
+use crate::execute::warnings;
+use crate::features::handover::{self, Keeper};
+use crate::features::nearby::{self, MAX_SEEN_ROOMS};
+use crate::features::private::report::PrivateReport;
+use crate::features::private::via::mailbox;
+use crate::features::private::via::report::RelayReport;
+use crate::features::team::private::PrivateRoom;
+use crate::features::team::unlisted::may_be_private;
+use crate::features::team::{TeamReport, newcomers};
+use crate::model::command::DeliveryWait;
+use crate::model::policy::WaitPolicy;
+use crate::model::report::Report;
+use crate::rpc::{Client, Problem, Room};
+
+pub(super) async fn deliver(run: &mut Run, delivery: DeliveryWait) -> Result<(), Problem> {
+    let room = run.room()?;
+    if delivery.receipts > 0 {
+        return await_receipts(run, &room, &delivery).await;
+    }
+    linger(run.policy().waiting, &room, delivery.last).await;
+    if let Some(last) = delivery.last {
+        let is_at_relay = deposit(run, &room, last).await?;
+        if room.name().is_conversation() {
+            locate_direct_message(run, &room, last).await?;
+        } else if !is_at_relay {
+            warn_if_private_and_undelivered(run, &room).await?;
+        }
+    }
+    if delivery.is_new_room && !room.name().is_alias() {
+        warn_if_alone(run, &room).await?;
+    }
+    Ok(())
+}
+
+async fn await_receipts(run: &mut Run, room: &Room, delivery: &DeliveryWait) -> Result<(), Problem> {
+    let Some(last) = delivery.last else { return Ok(()) };
+    let confirming = room.on_disks(last, delivery.receipts);
+    let confirming = handover::handing_over(room.client(), delivery.timeout, confirming);
+    match timeout(delivery.timeout, confirming).await {
+        Ok(Ok(receipt)) => {
+            run.tell(Report::OnDisks { room: room.name().clone(), message: last.id, receipt }).await;
+            deposit(run, room, last).await?;
+            Ok(())
+        }
+        // The node has ended in the meantime, and there is no other.
+        Ok(Err(problem)) => {
+            Err(Problem::new("unconfirmed", format!("the message is stored here, and perhaps nowhere else: {problem}")))
+        }
+        Err(_elapsed) => {
+            let receipts = room.receipts(vec![last]).await?;
+            let confirmed = match receipts.first() {
+                Some(Some(receipt)) => receipt.on.len(),
+                _ => 0,
+            };
+            let is_at_relay = deposit(run, room, last).await?;
+            let relay = if is_at_relay { " and at the relay" } else { "" };
+            let seconds = delivery.timeout.as_secs_f64();
+            let wanted = delivery.receipts;
+            let message = format!(
+                "after {seconds} s, {confirmed} of {wanted} other members have the message on disk; it is stored \
+                 here{relay}, and others get it when they connect"
+            );
+            Err(Problem::new("unconfirmed", message))
+        }
+    }
+}
+
+/// Like [`WaitPolicy::linger`]. If a relay can take a direct message, the wait also ends once the message is carried.
+async fn linger(waiting: WaitPolicy, room: &Room, last: Option<Key>) {
+    let node = room.client();
+    let name = room.name();
+    if name.is_public() {
+        return waiting.linger_for(node, Keeper::Peer).await;
+    }
+    let has_relay = name.is_conversation() && !mailbox::of(node, name).await.is_empty();
+    let carried = async {
+        while !is_carried(node, name, last).await {
+            sleep(POLL_INTERVAL).await;
+        }
+    };
+    tokio::select! {
+        () = waiting.linger(node) => {}
+        () = carried, if has_relay => {}
+    }
+}
+
+/// Hands what was sent to the room's relay, if it has one, and says what came of it. Returns whether the relay has it.
+async fn deposit(run: &mut Run, room: &Room, last: Key) -> Result<bool, Problem> {
+    let node = room.client();
+    let name = room.name();
+    let node_keeps_running = node.is_attached();
+    let mut relays = mailbox::of(node, name).await;
+    if relays.is_empty() {
+        return Ok(false);
+    }
+    if name.is_conversation() {
+        // A relay takes a direct message only in an envelope, which `hand_over` seals. A node that keeps running does
+        // that later by itself, and a delivered message needs none.
+        if node_keeps_running || room.delivered().await? {
+            return Ok(false);
+        }
+        node.hand_over().await?;
+    } else if may_be_private(name) && !node_keeps_running {
+        // A message is of no use to members who lack their invitation, as those of a new group message do.
+        node.hand_over().await?;
+    }
+    // A relay that is not connected is waited for only if no member has the message.
+    if relays.iter().any(mailbox::is_connected) || !room.delivered().await? {
+        relays = mailbox::exchange(node, name).await;
+    }
+    let is_uncarried_direct_message = name.is_conversation() && !is_carried(node, name, Some(last)).await;
+    // It is not known which of several rooms has the envelope, so the relays of all must be up to date.
+    if let Some(lacking) = relays.iter().find(|relay| !relay.is_deposited) {
+        let state =
+            RelayReport::State { room: lacking.room.clone(), relay: Some(lacking.clone().into()), gaps: Vec::new() };
+        run.tell(Report::Private(PrivateReport::Relay(state))).await;
+        let when = if node_keeps_running { "distchat keeps trying" } else { "it is sent when you next start distchat" };
+        run.notice(format!("the relay does not have it yet; {when}")).await;
+        return Ok(false);
+    }
+    if is_uncarried_direct_message {
+        return Ok(false);
+    }
+    let Some(first) = relays.first() else { return Ok(false) };
+    let deposited = RelayReport::Deposited { room: name.clone(), relay: first.relay.clone() };
+    run.tell(Report::Private(PrivateReport::Relay(deposited))).await;
+    if let Some(message) = relays.iter().find_map(RoomRelay::clock_warning) {
+        run.tell(Report::Error { code: "relay-clock".into(), message }).await;
+    }
+    Ok(true)
+}
+
+async fn is_carried(node: &Client, conversation: &RoomName, key: Option<Key>) -> bool {
+    let carried = node.carried(conversation.clone()).await.unwrap_or_default();
+    key.is_some_and(|key| carried.contains(&key))
+}
+
+/// Says where a direct message is, if the node ends now and the other author does not have it.
+async fn locate_direct_message(run: &mut Run, room: &Room, last: Key) -> Result<(), Problem> {
+    let node = room.client();
+    if node.is_attached() || room.delivered().await? {
+        return Ok(());
+    }
+    let room = room.name().clone();
+    let keys = node.carried(room.clone()).await?;
+    let report =
+        if keys.contains(&last) { PrivateReport::Carried { room, keys } } else { PrivateReport::Undelivered(room) };
+    run.tell(Report::Private(report)).await;
+    Ok(())
+}
+
+/// Says so if the node has the only copy, and cannot deliver it now. Colleagues outside of a private room cannot pass its messages on.
+async fn warn_if_private_and_undelivered(run: &mut Run, room: &Room) -> Result<(), Problem> {
+    let node = room.client();
+    let Some(private) = PrivateRoom::find(node, room.name()).await? else { return Ok(()) };
+    let others = private.others(node.author());
+    let mut is_on_its_way = false;
+    if node.is_attached() {
+        let unreachable = newcomers::out_of_reach(node, &private.team, &others).await;
+        is_on_its_way = others.iter().any(|person| !unreachable.contains(person));
+    }
+    if others.is_empty() || is_on_its_way || room.delivered().await? {
+        return Ok(());
+    }
+    let text = format!(
+        "nobody else in {} has this yet: they get it once they are online while distchat runs here",
+        private.shown()
+    );
+    run.tell(Report::Team(TeamReport::Undelivered { team: private.team.name, text }.into())).await;
+    Ok(())
+}
+
+/// Says so if nobody else is in a new room: its name may be a typo.
+async fn warn_if_alone(run: &mut Run, room: &Room) -> Result<(), Problem> {
+    let node = room.client();
+    let name = room.name();
+    let seen = node.seen_rooms(MAX_SEEN_ROOMS).await?;
+    let has_others = seen.iter().any(|seen| seen.name.as_ref() == Some(name));
+    if has_others || room.delivered().await? {
+        return Ok(());
+    }
+    let mut notice = format!("{}, and nobody else is in it", warnings::new_room(name));
+    let other_rooms = nearby::rooms(node, name).await;
+    if let Some(others) = nearby::describe(&other_rooms) {
+        notice += &format!("; {others}");
+    }
+    run.notice(notice).await;
+    Ok(())
+}

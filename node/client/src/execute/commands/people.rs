@@ -1,0 +1,133 @@
+//! The user's name, key and devices, and the members of a room.
+
+use distchat_node::{AuthorId, Config, StateChange};
+
+use super::run::Run;
+use crate::execute::profile;
+use crate::features::devices::report::DeviceReport;
+use crate::features::{devices, private};
+use crate::model::policy::{Asking, Stdin};
+use crate::model::question;
+use crate::model::report::Report;
+use crate::rpc::Problem;
+
+/// How many members are listed at most.
+pub(super) const MAX_LISTED_MEMBERS: usize = 1_000;
+
+pub(super) async fn members(run: &mut Run) -> Result<(), Problem> {
+    let room = run.room()?;
+    let members = room.members(MAX_LISTED_MEMBERS).await?;
+    let authors: Vec<AuthorId> = members.iter().map(|member| member.author).collect();
+    run.tell(Report::Members { room: room.name().clone(), members }).await;
+    // A guest must not learn of the host's teams, and a former colleague cannot read their team's rooms.
+    if run.context.guest.is_none() && room.name().team().is_none() {
+        run.warn_of_former_colleagues(&authors).await;
+    }
+    Ok(())
+}
+
+/// Without `who`, lists those who are muted.
+pub(super) async fn mute(run: &mut Run, who: Option<String>) -> Result<(), Problem> {
+    let muted = true;
+    set_muted(run, who, muted).await
+}
+
+pub(super) async fn unmute(run: &mut Run, who: String) -> Result<(), Problem> {
+    let muted = false;
+    set_muted(run, Some(who), muted).await
+}
+
+async fn set_muted(run: &mut Run, who: Option<String>, muted: bool) -> Result<(), Problem> {
+    if !run.policy().is_person_in_chat() {
+        return Err(Problem::new("only-on-screen", "a script gets all messages: filter the output instead"));
+    }
+    let report = profile::mute(&run.room()?, who.as_deref(), muted).await?;
+    run.tell(report).await;
+    Ok(())
+}
+
+pub(super) async fn rename(run: &mut Run, nick: String) -> Result<(), Problem> {
+    let node = run.node();
+    let is_person = run.policy().is_person_in_chat();
+    for failed_room in profile::set_nick(&node, node.rooms(), &nick, is_person).await? {
+        run.tell(failed_room).await;
+    }
+    run.notice(format!("your name is now {nick}")).await;
+    if !is_person {
+        run.outcome.nick = Some(nick);
+    }
+    Ok(())
+}
+
+/// Gives a chatting person without a name their login name. Call it once it is certain that they write something.
+pub(super) async fn name_before_writing(run: &Run) -> Result<(), Problem> {
+    let is_user_in_chat = run.policy().is_person_in_chat() && run.context.guest.is_none();
+    match run.room() {
+        Ok(room) if is_user_in_chat => profile::take_login_name(&room).await,
+        // Scripts and guests get no login name, and without an open room there is no name to check.
+        _ => Ok(()),
+    }
+}
+
+/// Like [`name_before_writing`], but also in a shell. For a command that takes the user into a team, or to strangers.
+pub(super) async fn name_before_meeting(run: &mut Run) -> Result<(), Problem> {
+    match run.policy().asking {
+        Asking::InShell(Stdin::Person) => name_in_shell(run).await,
+        Asking::InShell(_) => Ok(()),
+        _ => name_before_writing(run).await,
+    }
+}
+
+async fn name_in_shell(run: &mut Run) -> Result<(), Problem> {
+    let node = run.node();
+    // In any other profile, the profile's name serves as the user's.
+    let is_default_profile = node.profile() == Config::default().profile;
+    if run.context.has_name || !is_default_profile {
+        return Ok(());
+    }
+    let Some(login) = profile::login_name() else { return Ok(()) };
+    let user = node.find_person(node.author().to_string()).await;
+    let has_posted_name = user.is_ok_and(|user| user.nick.is_some());
+    if has_posted_name || node.profile_state().await?.nick.is_some() {
+        return Ok(());
+    }
+    node.change_state(StateChange::Nick(login.clone())).await?;
+    // Only a shell needs this notice: a chat announces the name before the user writes.
+    run.notice(format!("you appear as {login}; /nick in the chat changes that")).await;
+    Ok(())
+}
+
+pub(super) async fn typing(run: &mut Run, on: Option<bool>) -> Result<(), Problem> {
+    let report = profile::set_typing(&run.node(), on).await?;
+    run.tell(report).await;
+    Ok(())
+}
+
+pub(super) async fn identity(run: &mut Run) -> Result<(), Problem> {
+    let node = run.node();
+    let report = Report::Id {
+        author: node.author(),
+        profile: node.profile().to_owned(),
+        directory: node.directory().map(ToOwned::to_owned),
+        process: node.attached_to(),
+    };
+    run.tell(report).await;
+    let retirement = private::own_retirement(&node).await;
+    run.notices(retirement).await;
+    Ok(())
+}
+
+pub(super) async fn devices(run: &mut Run, action: devices::DeviceAction) -> Result<(), Problem> {
+    let node = run.node();
+    if matches!(action, devices::DeviceAction::List | devices::DeviceAction::Forget(_)) {
+        run.policy().waiting.find_peers(&node).await;
+    }
+    let report = devices::run(&node, action).await?;
+    if let DeviceReport::Asking { name, host } = &report
+        && run.policy().has_buttons()
+    {
+        return run.ask(question::choices::link(name, host)).await;
+    }
+    run.tell(Report::Device(report)).await;
+    Ok(())
+}

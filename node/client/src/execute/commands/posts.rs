@@ -1,0 +1,229 @@
+//! Writing in a room.
+
+use std::time::Duration;
+
+use distchat_node::{Key, Line, Page, Post, RoomName};
+
+use super::run::Run;
+use super::{people, rooms, unlisted};
+use crate::base::clock;
+use crate::base::names::attributed;
+use crate::base::wording::Wording;
+use crate::execute::target::{self, DefaultTarget, LOOK_BACK};
+use crate::execute::{profile, warnings};
+use crate::features::catch_up;
+use crate::features::private::via::mailbox;
+use crate::features::private::{former, secret};
+use crate::features::team::groups::Addressees;
+use crate::features::team::{hiding, mentions};
+use crate::model::command::KEY_CHOSEN_LATER;
+use crate::model::question::{self, addressee};
+use crate::model::report::{COPIES_STAY, Report};
+use crate::rpc::{Problem, Room};
+
+/// How many characters are quoted of a message that was edited or deleted.
+const OLD_TEXT_EXCERPT: usize = 200;
+/// How many characters are quoted to identify any other message.
+const SHORT_EXCERPT: usize = 40;
+/// How long a computer whose clock was never set waits for a peer, who tells it the time.
+const CLOCK_WAIT: Duration = Duration::from_secs(3);
+
+pub(super) async fn write_to(run: &mut Run, mut name: RoomName) -> Result<(), Problem> {
+    let node = run.node();
+    if name.is_conversation() {
+        mailbox::look_for(&node, &name).await;
+        name = rooms::conversation(run, &name).await?;
+    }
+    if run.context.token.is_some() && !node.capabilities().tokens {
+        let why = "the distchat that is running is an older release, which ignores --token: restart it";
+        return Err(Problem::new("node-too-old", why));
+    }
+    run.outcome.is_new_room = !rooms::is_stored(&node, &name).await?;
+    let room = profile::open_as(&node, &name, run.context.nick.as_deref()).await?;
+    if !clock::is_set()
+        && let Err(why) = catch_up::wait(&node, &name, CLOCK_WAIT).await
+    {
+        run.notice(format!("this computer's clock is not set, and {why}")).await;
+    }
+    warn_of_new_name(run, room).await?;
+    run.outcome.current = Some(name);
+    Ok(())
+}
+
+/// A script's `--nick` renames the whole profile in the room, which its user may not expect.
+async fn warn_of_new_name(run: &mut Run, room: Room) -> Result<(), Problem> {
+    let Some(nick) = run.context.nick.clone() else { return Ok(()) };
+    let room = room.with_earlier(false);
+    let recent = room.lines(Page::Newest(LOOK_BACK)).await?;
+    let latest_own = recent.iter().rfind(|line| line.own);
+    if latest_own.is_none_or(|line| line.nick != nick) {
+        let name = room.name();
+        let advice = "--name PROFILE keeps a script apart";
+        run.notice(format!("this profile is now called {nick} in {name}, also for later messages; {advice}")).await;
+    }
+    Ok(())
+}
+
+pub(super) async fn post(run: &mut Run, post: Post) -> Result<(), Problem> {
+    let room = run.room()?;
+    // Unlike the other posts, hiding needs an admin, and has no default target.
+    if let Post::Hide { to, hidden } = post {
+        let selected = if to == KEY_CHOSEN_LATER { None } else { Some(to) };
+        let notice = hiding::selected(&room, selected, hidden, run.context.token).await?;
+        run.notice(notice).await;
+        return Ok(());
+    }
+    let id = run.context.target.map(|key| key.id.to_string());
+    post_in(run, &room, post, id.as_deref()).await
+}
+
+pub(super) async fn change_line(run: &mut Run, post: Post, id: Option<String>) -> Result<(), Problem> {
+    let node = run.node();
+    let room = rooms::visit_stored(run).await?;
+    post_in(run, &room, post, id.as_deref()).await?;
+    run.policy().waiting.linger(&node).await;
+
+    let name = room.name();
+    let successions = if name.is_private() { node.successions().await.unwrap_or_default() } else { Vec::new() };
+    let is_earlier_room = successions.iter().any(|succession| succession.earlier == *name);
+    // Members have moved on from an earlier room, so a change there may not reach them soon.
+    let is_alone = node.room_info(name).is_none_or(|info| info.peers == 0);
+    if is_earlier_room && is_alone && !room.delivered().await? {
+        let notice = format!("nobody else is in {name} now: the others keep the message until you are online together");
+        run.notice(notice).await;
+    }
+    Ok(())
+}
+
+async fn post_in(run: &mut Run, room: &Room, mut post: Post, id: Option<&str>) -> Result<(), Problem> {
+    // Only a shell needs these warnings: a chat has checked the line when it was typed.
+    if run.policy().is_shell()
+        && let Post::Text { text } | Post::Edit { text, .. } = &post
+    {
+        run.notices(warnings::of_text(room.name(), text)).await;
+    }
+    let mut confirmation_text = None;
+    let needs_target = target::unchosen_target(&mut post).is_some();
+    if needs_target {
+        let line = target::find(room, &post, id, run.policy()).await?;
+        if let Some(target) = post.target_mut() {
+            *target = line.key;
+        }
+        confirmation_text = confirmation(&post, &line);
+        if run.context.adds_reaction
+            && let Post::Reaction { emoji, .. } = &post
+            && !emoji.is_empty()
+        {
+            post = line.toggle_reaction(room.own_author(), emoji);
+        }
+    }
+    people::name_before_writing(run).await?;
+    run.outcome.posted = store(run, room, post).await?;
+    run.notices(confirmation_text).await;
+    Ok(())
+}
+
+/// Stores a post as the guest or as the user. Returns its key, if it is a line.
+async fn store(run: &mut Run, room: &Room, post: Post) -> Result<Option<Key>, Problem> {
+    let token = run.context.token;
+    if let Some(guest) = run.context.guest {
+        let is_line = post.is_line();
+        let post = room.supported_post(post, Some(guest)).await?;
+        let key = room.post_as(guest, post, token).await?;
+        return Ok(is_line.then_some(key));
+    }
+    let Some(message) = room.post_once(post, token).await? else { return Ok(None) };
+    let key = message.key;
+    // A chat gets the line as an event, and checks its mentions in the background.
+    if run.policy().is_shell() {
+        run.tell(Report::Posted { room: room.name().clone(), line: Box::new(message.into()) }).await;
+        if run.policy().checks_mentions() {
+            let notices = mentions::check(run.node(), room.name().clone(), key, key).await;
+            run.notices(notices).await;
+        }
+    }
+    Ok(Some(key))
+}
+
+pub(super) async fn message(run: &mut Run, to: RoomName, is_marked: bool, text: String) -> Result<(), Problem> {
+    let result = Box::pin(address_message(run, &to, is_marked, text)).await;
+    run.outcome.unsent = result.clone().err();
+    result
+}
+
+async fn address_message(run: &mut Run, to: &RoomName, is_marked: bool, text: String) -> Result<(), Problem> {
+    let node = run.node();
+    let addressees = Addressees::read(&node, to, is_marked, &text, run.policy().is_person()).await;
+    if let Addressees::Group(group) | Addressees::PerhapsGroup(group) = &addressees {
+        addressee::check_last_name(&node, run.context.current.as_ref(), group).await?;
+    }
+    match addressees {
+        Addressees::One => try_message(run, to, text).await,
+        Addressees::Group(group) if group.text.is_empty() => Box::pin(unlisted::open_group(run, group.names)).await,
+        Addressees::Group(group) => Box::pin(unlisted::message_group(run, group.names, group.text)).await,
+        Addressees::PerhapsGroup(group) => {
+            let mark = if is_marked { "@" } else { "" };
+            let first = format!("{mark}{}", to.label());
+            let question = addressee::about_group(&node, &first, &text, &group).await?;
+            run.ask(question).await
+        }
+    }
+}
+
+async fn try_message(run: &mut Run, to: &RoomName, text: String) -> Result<(), Problem> {
+    let node = run.node();
+    if let Some(question) = addressee::check(&node, run.context.current.as_ref(), to, &text).await {
+        if run.policy().asks_in_doubt() {
+            return run.ask(question).await;
+        }
+        run.notice(format!("{} It is addressed to {to}.", question.text)).await;
+    }
+    if run.policy().asks_in_doubt()
+        && let Some(question) = question::former::before_message(&node, to, &text).await
+    {
+        return run.ask(question).await;
+    }
+    let name = rooms::conversation(run, to).await?;
+    let room = node.open_room(&name).await?;
+    if run.policy().is_person_in_chat() {
+        profile::take_login_name(&room).await?;
+    }
+    room.post(Post::text(text)).await?;
+    run.outcome.written_to = Some(room.name().clone());
+    // A conversation with a former colleague has an alert. The page stays in its room, so it needs a warning instead.
+    if run.policy().has_buttons() {
+        let departures = former::warnings(&node, &name).await;
+        run.notices(departures).await;
+    }
+    Ok(())
+}
+
+/// Says what a post has done to its target. Replies and reactions need no confirmation.
+fn confirmation(post: &Post, target: &Line) -> Option<String> {
+    let done = DefaultTarget::of(post).past_participle?;
+    let id = target.key.id.short();
+    if post.is_revision() && target.hidden_by.is_some() {
+        let is_edit = matches!(post, Post::Edit { .. });
+        let visibility = if is_edit { ", but stays hidden until an admin shows it again" } else { "" };
+        return Some(format!("message {id} is {done}{visibility}; {COPIES_STAY}"));
+    }
+    if post.is_revision() {
+        return Some(format!(
+            "message {id} is {done}; it was \"{}\"; {COPIES_STAY}",
+            excerpt(target, OLD_TEXT_EXCERPT)
+        ));
+    }
+    let who = format!("<{}>", target.nick);
+    let said = attributed(target, who, &excerpt(target, SHORT_EXCERPT), Wording::Plain);
+    Some(format!("message {id} is {done}: {said}"))
+}
+
+/// Returns the start of a line's text, in one row and without an invitation's secret.
+fn excerpt(line: &Line, max_chars: usize) -> String {
+    let text = secret::hide(&line.display_text()).replace('\n', " ");
+    let mut start: String = text.chars().take(max_chars).collect();
+    if start.len() < text.len() {
+        start.push('…');
+    }
+    start
+}

@@ -1,0 +1,254 @@
+//! Reading and searching rooms.
+
+use std::ops::Range;
+use std::time::{Duration, Instant};
+
+use distchat_node::{Found, Key, Line, Page, Query, RoomName};
+
+use super::rooms;
+use super::run::Run;
+use crate::base::units::Moment;
+use crate::features::devices::old_key;
+use crate::features::private::via::gaps;
+use crate::features::{catch_up, files, search};
+use crate::model::command::{HISTORY, HistorySelection, Listing};
+use crate::model::report::Report;
+use crate::rpc::{MAX_FOUND, Problem, Room};
+
+/// How many messages are read at once.
+const PAGE_SIZE: usize = 256;
+/// How often to check whether the search index is complete.
+const INDEX_POLL: Duration = Duration::from_millis(100);
+/// How long to wait for an index that makes no progress: the disk may be full.
+const INDEX_PATIENCE: Duration = Duration::from_secs(10);
+
+pub(super) async fn lines(run: &mut Run, page: Page) -> Result<(), Problem> {
+    let room = run.room()?;
+    let mut lines = room.lines(page.clone()).await?;
+    let hides_muted = run.policy().is_person_in_chat() && run.context.guest.is_none();
+    if hides_muted {
+        lines.retain(|line| !line.muted);
+    }
+    run.tell(Report::Lines { room: room.name().clone(), page, lines }).await;
+    Ok(())
+}
+
+pub(super) async fn topic(run: &mut Run) -> Result<(), Problem> {
+    let room = run.room()?;
+    let topic = room.topic().await?;
+    let notice = match topic.as_ref().and_then(|topic| topic.current()) {
+        // The quotation marks keep `TeamRooms::with_titles` from rewording a user's text.
+        Some(topic) if run.policy().is_person() => format!("topic of {}: “{topic}”", room.name()),
+        Some(topic) => format!("topic of {}: {topic}", room.name()),
+        None => format!("{} has no topic; /topic TEXT sets one", room.name()),
+    };
+    run.notice(notice).await;
+    Ok(())
+}
+
+pub(super) async fn read(run: &mut Run, listing: Listing, sync: bool) -> Result<(), Problem> {
+    let node = run.node();
+    let room = if sync { visit_in_sync(run).await? } else { rooms::visit_stored(run).await? };
+    if !sync && !node.is_attached() {
+        let hint = "distchat was not running, so newer messages may be missing: --sync fetches them first";
+        run.notice(hint.to_owned()).await;
+    }
+    Box::pin(report_gaps(run, &room, &listing, sync)).await?;
+    if room.name().is_conversation() {
+        point_to_old_key(run).await;
+    }
+    run.outcome.current = Some(room.name().clone());
+    match listing {
+        Listing::History(history) => print_history(run, room, &history).await?,
+        Listing::Pins => lines(run, Page::Pinned).await?,
+        Listing::Files { newest } => {
+            let files = files::list(&room, newest).await?;
+            run.tell(Report::File(files.into())).await;
+        }
+        Listing::Deferred(_) => {}
+    }
+    Ok(())
+}
+
+/// Visits the current room, and waits until it is in sync. If that fails, what is here can still be read.
+async fn visit_in_sync(run: &mut Run) -> Result<Room, Problem> {
+    let node = run.node();
+    let name = run.current()?;
+    let room = node.visit_room(&name).await?;
+    let caught_up = catch_up::wait(&node, &name, run.policy().waiting.for_members()).await;
+    run.outcome.behind = caught_up.err().map(catch_up::behind);
+    Ok(room)
+}
+
+/// Says which days a room may lack. With `sync`, the command fails if it lists a time that a long absence has cost.
+async fn report_gaps(run: &mut Run, room: &Room, listing: &Listing, sync: bool) -> Result<(), Problem> {
+    let node = run.node();
+    if sync {
+        gaps::settle(&node, room.name()).await?;
+    }
+    let open = gaps::of(&node, room.name()).await?;
+    let Some(notice) = gaps::notice(&open) else { return Ok(()) };
+    if sync && run.outcome.behind.is_none() {
+        let listed = listed_times(room, listing, run.policy().is_for_people()).await?;
+        for gap in open.iter().filter(|gap| gap.is_long_absence) {
+            let from_ms = listed.start.max(gap.from_ms.unwrap_or(0));
+            let until_ms = listed.end.min(gap.until_ms);
+            if from_ms < until_ms {
+                run.outcome.behind = Some(Problem::new("unconfirmed", notice));
+                return Ok(());
+            }
+        }
+    }
+    run.notice(notice).await;
+    Ok(())
+}
+
+/// Returns the times at which a further message could change a listing, in milliseconds since 1970.
+async fn listed_times(room: &Room, listing: &Listing, is_for_people: bool) -> Result<Range<u64>, Problem> {
+    match listing {
+        Listing::History(history) => selected_times(room, history, history.with_earlier || is_for_people).await,
+        Listing::Deferred(Some(history)) => selected_times(room, history, history.with_earlier).await,
+        Listing::Deferred(None) => Ok(Range::default()),
+        Listing::Pins => Ok(0..u64::MAX),
+        Listing::Files { newest } => {
+            let files = room.files(*newest).await?;
+            let keys: Vec<Key> = files.iter().map(|file| file.file.key).collect();
+            Ok(page_start_ms(&keys, *newest)..u64::MAX)
+        }
+    }
+}
+
+async fn selected_times(room: &Room, history: &HistorySelection, with_earlier: bool) -> Result<Range<u64>, Problem> {
+    let until_ms = history.until.map_or(u64::MAX, Moment::millis);
+    if let Some(since) = history.since {
+        return Ok(since.millis()..until_ms);
+    }
+    let count = history.newest.unwrap_or(HISTORY);
+    let page = history.until.map_or(Page::Newest(count), |until| Page::Before(until.place(), count));
+    let lines = room.clone().with_earlier(with_earlier).lines(page).await?;
+    let keys: Vec<Key> = lines.iter().map(|line| line.key).collect();
+    Ok(page_start_ms(&keys, count)..until_ms)
+}
+
+/// Returns how far back a page of the newest `count` reaches. One that is not full has space for any older message.
+fn page_start_ms(keys: &[Key], count: usize) -> u64 {
+    if keys.len() < count {
+        return 0;
+    }
+    keys.iter().min().map_or(u64::MAX, |oldest| oldest.time.millis())
+}
+
+/// Says which days these rooms may lack. An empty list stands for all rooms.
+pub(super) async fn mention_gaps(run: &mut Run, rooms: &[RoomName]) -> Result<(), Problem> {
+    if run.context.guest.is_some() {
+        return Ok(());
+    }
+    let node = run.node();
+    let mut open = if rooms.is_empty() { gaps::all(&node).await? } else { Vec::new() };
+    for room in rooms {
+        open.extend(gaps::of(&node, room).await?);
+    }
+    run.notices(gaps::notice(&open)).await;
+    Ok(())
+}
+
+async fn print_history(run: &mut Run, room: Room, history: &HistorySelection) -> Result<(), Problem> {
+    let room = room.with_earlier(history.with_earlier || run.policy().is_for_people());
+    let until = history.until.map(Moment::place);
+    if let Some(since) = history.since {
+        return print_between(run, &room, since.place(), until).await;
+    }
+    // Reading one extra line shows whether the default limit leaves anything out.
+    let count = history.newest.unwrap_or(HISTORY + 1);
+    let page = until.map_or(Page::Newest(count), |until| Page::Before(until, count));
+    let mut lines = room.lines(page).await?;
+    let is_cut = history.newest.is_none() && lines.len() > HISTORY;
+    if is_cut {
+        lines.remove(0);
+        run.notice(format!("these are only the newest {HISTORY}: -n N or --since WHEN prints more")).await;
+    }
+    print(run, &room, lines).await;
+    Ok(())
+}
+
+async fn print_between(run: &mut Run, room: &Room, mut after: Key, until: Option<Key>) -> Result<(), Problem> {
+    loop {
+        let mut page = room.lines(Page::After(after, PAGE_SIZE)).await?;
+        if let Some(until) = until {
+            page.retain(|line| line.key < until);
+        }
+        let last_of_full_page = page.get(PAGE_SIZE - 1).map(|line| line.key);
+        print(run, room, page).await;
+        match last_of_full_page {
+            Some(last) => after = last,
+            None => return Ok(()),
+        }
+    }
+}
+
+async fn print(run: &mut Run, room: &Room, lines: Vec<Line>) {
+    for line in lines {
+        run.tell(Report::Line { room: room.name().clone(), line: line.into() }).await;
+    }
+}
+
+pub(super) async fn search(run: &mut Run, words: String) -> Result<(), Problem> {
+    let found = search::run(&run.node(), &words).await?;
+    run.tell(Report::Found(found)).await;
+    point_to_old_key(run).await;
+    Box::pin(mention_gaps(run, &[])).await?;
+    Ok(())
+}
+
+/// Says where the direct messages from before the user replaced their key are, if there are any.
+async fn point_to_old_key(run: &mut Run) {
+    if run.context.guest.is_none() {
+        let node = run.node();
+        let hint = old_key::messages_hint(&node).await;
+        run.notices(hint).await;
+    }
+}
+
+pub(super) async fn find(run: &mut Run, query: Query, newest: usize) -> Result<(), Problem> {
+    let found = find_when_indexed(run, &query, newest).await?;
+    let hits = found.hits.len();
+    let is_complete = found.indexing.is_none();
+    run.tell(Report::Found(found)).await;
+    if newest > MAX_FOUND && hits == MAX_FOUND {
+        run.notice(format!("only the newest {MAX_FOUND} are shown: add words to find others")).await;
+    }
+    if query.rooms.is_empty() || query.rooms.iter().any(|room| room.is_conversation()) {
+        point_to_old_key(run).await;
+    }
+    Box::pin(mention_gaps(run, &query.rooms)).await?;
+    match hits {
+        0 if is_complete => Err(Problem::already_told("nothing-found")),
+        0 => Err(Problem::new("search", "nothing was found so far; try again later")),
+        _ => Ok(()),
+    }
+}
+
+/// Searches. If the node ends with this command, first waits for the index, which would otherwise never be completed.
+///
+/// A node that keeps running completes the index by itself. That may take long while much is written, so it is not awaited.
+async fn find_when_indexed(run: &mut Run, query: &Query, newest: usize) -> Result<Found, Problem> {
+    let node = run.node();
+    let awaits_index = run.policy().waiting.ends_node(&node);
+    let mut done = 0;
+    let mut last_progress = Instant::now();
+    loop {
+        let found = node.find(query.clone(), newest).await?;
+        if !awaits_index {
+            return Ok(found);
+        }
+        let Some(indexing) = found.indexing else { return Ok(found) };
+        if indexing.done != done {
+            done = indexing.done;
+            last_progress = Instant::now();
+        } else if last_progress.elapsed() > INDEX_PATIENCE {
+            return Ok(found);
+        }
+        run.tell(Report::Indexing { done, of: indexing.of }).await;
+        tokio::time::sleep(INDEX_POLL).await;
+    }
+}

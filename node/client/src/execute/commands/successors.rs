@@ -1,0 +1,125 @@
+//! Continuing a room as a new private one, without somebody or with chosen people.
+//!
+//! A [`Roll`] lists who is invited to the new room.
+
+use distchat_node::RoomName;
+
+use super::private::{conclude, require_private};
+use super::run::Run;
+use super::{people, rooms, unlisted};
+use crate::execute::warnings;
+use crate::features::private::moving::Moving;
+use crate::features::private::report::PrivateReport;
+use crate::features::private::roll::Roll;
+use crate::features::{private, team};
+use crate::model::command::Agreed;
+use crate::model::policy::Asking;
+use crate::model::question;
+use crate::model::report::Report;
+use crate::rpc::Problem;
+
+pub(super) async fn remove(run: &mut Run, who: Vec<String>, confirmed: bool) -> Result<(), Problem> {
+    if let Some(target) = unlisted::current(run).await? {
+        return Box::pin(unlisted::remove(run, target, &who, confirmed)).await;
+    }
+    let node = run.node();
+    let waiting = run.policy().waiting;
+    let room = require_private(run.context.current.as_ref())?;
+    node.open_room(&room).await?;
+    let behind = private::catch_up(&node, &room, waiting.for_members()).await;
+    run.notices(behind).await;
+    tell_alerts(run, &room).await;
+    let roll = match Roll::without(&node, &room, &who).await {
+        Ok(roll) => roll,
+        Err(problem) => {
+            // At its start, the node may have finished an interrupted removal, so that the person is gone already.
+            // The invitations of that removal must still go out before the node ends.
+            waiting.linger(&node).await;
+            return Err(problem);
+        }
+    };
+    run.warn_of_former_colleagues(&roll.authors()).await;
+    if confirmed {
+        return replace(run, roll).await;
+    }
+    if run.policy().has_dialogs() {
+        run.tell_private(roll.exclusions().into_iter().collect()).await;
+        let question = question::successor::removal(&node, &room, &who, roll).await;
+        return run.ask(question).await;
+    }
+    run.tell_private(roll.reports(|members| PrivateReport::Remaining { room: room.clone(), members })).await;
+    if run.policy().is_shell() {
+        return run.ask(question::successor::invite_listed(&room, Agreed::Removal(roll))).await;
+    }
+    // In line mode, the user confirms by repeating the command with `yes`.
+    Ok(())
+}
+
+pub(super) async fn replace(run: &mut Run, roll: Roll) -> Result<(), Problem> {
+    let node = run.node();
+    let reports = roll.replace(&node, run.current()?).await?;
+    run.tell_private(reports).await;
+    run.policy().waiting.linger(&node).await;
+    Ok(())
+}
+
+pub(super) async fn move_on(run: &mut Run, moving: Moving) -> Result<(), Problem> {
+    let node = run.node();
+    let room = rooms::stored(run).await?;
+    team::private::refuse(&node, &room, "cannot be moved: `team room TEAM/ROOM --private` creates another").await?;
+    let behind = moving.catch_up(&node, &room, run.policy().waiting.for_members()).await?;
+    run.notices(behind).await;
+    tell_alerts(run, &room).await;
+    let roll = moving.roll(&node, &room).await?;
+    run.warn_of_former_colleagues(&roll.authors()).await;
+    let label = moving.label;
+    if moving.confirmed {
+        return move_with(run, label, roll).await;
+    }
+    if run.policy().asks_in_doubt() {
+        let question = question::successor::moving(&node, &room, label, roll).await;
+        return run.ask(question).await;
+    }
+    run.tell_private(roll.reports(|members| PrivateReport::Moving { room: room.clone(), members })).await;
+    // A script in a chat confirms by repeating the command with `yes`. A shell asks.
+    if run.policy().asking == Asking::Never {
+        return Ok(());
+    }
+    run.ask(question::successor::invite_listed(&room, Agreed::Move { label, roll })).await
+}
+
+pub(super) async fn move_with(run: &mut Run, label: RoomName, roll: Roll) -> Result<(), Problem> {
+    let node = run.node();
+    let old = run.current()?;
+    people::name_before_writing(run).await?;
+    let new = node.move_room(old.clone(), label, roll.authors()).await?;
+    let mut reports = Vec::new();
+    // The successor of a private room takes over its alias, so the user is there already.
+    if old.is_public() {
+        reports.push(PrivateReport::Joined(new.clone()));
+    }
+    reports.extend(roll.reports(|members| PrivateReport::Moved { room: new, members }));
+    conclude(run, reports).await?;
+    run.policy().waiting.linger(&node).await;
+    Ok(())
+}
+
+pub(super) async fn dismiss(run: &mut Run) -> Result<(), Problem> {
+    let node = run.node();
+    let room = require_private(run.context.current.as_ref())?;
+    node.dismiss_moves(room.clone()).await?;
+    let successions = node.successions().await.unwrap_or_default();
+    let is_earlier_room = successions.iter().any(|succession| succession.earlier == room);
+    // If the user has moved on from this room, dismissing ends their wait for the others. Otherwise it means staying.
+    let report = if is_earlier_room { PrivateReport::Unawaited(room) } else { PrivateReport::Dismissed(room) };
+    run.tell(Report::Private(report)).await;
+    Ok(())
+}
+
+/// Warns a shell's user, for example if somebody else has made a successor already. A chat shows such alerts by itself.
+async fn tell_alerts(run: &mut Run, room: &RoomName) {
+    if run.policy().is_shell() {
+        let alerts = warnings::of_alerts(&run.node(), room).await;
+        run.notices(alerts).await;
+    }
+}

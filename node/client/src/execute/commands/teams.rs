@@ -1,0 +1,355 @@
+//! The commands for teams: catching up, asking, acting, and letting the members hear of it.
+
+use distchat_node::{AuthorId, RoomName};
+use futures::future::try_join_all;
+use tokio::sync::watch;
+
+use super::run::Run;
+use super::{closed, people, private, unlisted};
+use crate::execute::waiting::ANSWER_OF_MEMBERS;
+use crate::features::catch_up;
+use crate::features::files::FileAction;
+use crate::features::files::export::{self, ExportProgress, ExportRequest};
+use crate::features::private::invitees::{self, Invitees};
+use crate::features::private::report::PrivateReport;
+use crate::features::private::via;
+use crate::features::team::lookup::{self, Purpose};
+use crate::features::team::{self, TeamAction, TeamOutcome, TeamReport, sync};
+use crate::model::command::{Agreed, Command};
+use crate::model::policy::{Asking, Stdin};
+use crate::model::question::{self, Consent, Question};
+use crate::model::report::Report;
+use crate::rpc::Problem;
+
+/// Catches up with the team. Then carries out the action, or ends with a question if the user must agree first.
+pub(super) async fn prepare(run: &mut Run, mut action: TeamAction) -> Result<(), Problem> {
+    Box::pin(check_private_rooms(run, &mut action)).await?;
+    catch_up_for(run, &action).await?;
+    if let TeamAction::Rename { target, .. } | TeamAction::Hide { target, .. } = &mut action {
+        let purpose = Purpose::writing(run.policy().is_person());
+        Box::pin(lookup::expand(&run.node(), target, purpose)).await?;
+    }
+    if let TeamAction::Rename { target, .. } = &action
+        && let Some(warning) = Box::pin(lookup::clash_warning(&run.node(), target)).await
+    {
+        if run.policy().is_person() {
+            return ask_before_renaming(run, action.clone(), warning).await;
+        }
+        run.notice(warning).await;
+    }
+    if let TeamAction::Invite { team, who } = &action
+        && !who.is_empty()
+    {
+        return invite(run, team, who).await;
+    }
+    let Some(question) = question::team::before(&run.node(), &mut action).await? else {
+        return perform(run, action).await;
+    };
+    let question = Box::pin(question::departure::with_files(&run.node(), question, &action, run.policy())).await?;
+    let asking = run.policy().asking;
+    // Without a terminal, a shell asks only before a removal.
+    let is_removal = matches!(action, TeamAction::Remove { .. });
+    let is_unasked_in_shell = asking == Asking::InShell(Stdin::Redirected) && !is_removal;
+    // A title that somebody gives a room must not stop a script that creates rooms.
+    let is_script = matches!(asking, Asking::Never | Asking::InShell(Stdin::Terminal));
+    let is_room_of_script = is_script && matches!(action, TeamAction::Room { from: None, .. });
+    let goes_unasked = is_unasked_in_shell || is_room_of_script;
+    if action.is_confirmed() || goes_unasked {
+        // After `--yes`, a chat shows only one warning: that `--keep` does not apply to the history from `--from`.
+        let brings_history_with_keep = matches!(action, TeamAction::Room { keep: Some(_), from: Some(_), .. });
+        if run.policy().is_shell() || is_room_of_script || brings_history_with_keep {
+            run.notice(question.text).await;
+        }
+        return perform(run, action).await;
+    }
+    if asking == Asking::Never {
+        let change = question.answers.first().map_or("do it", |answer| &answer.label);
+        return Err(Problem::new("usage", format!("{} Nothing was done: add --yes to {change}.", question.text)));
+    }
+    run.ask(question).await
+}
+
+/// Asks whether a title is meant for the open room, and not for its private namesake.
+async fn ask_before_renaming(run: &mut Run, action: TeamAction, warning: String) -> Result<(), Problem> {
+    if !run.policy().has_dialogs() && !run.policy().is_shell() {
+        let why = format!("{warning}; to rename the open room, use `distchat team rename` in a shell");
+        return Err(Problem::new("usage", why));
+    }
+    let consent = Consent::Withheld { fallback: "nothing is changed" };
+    let question = Question::yes_or_no("rename the open room?", consent).without_yes_flag();
+    let question = Question { title: "open room", text: warning, ..question };
+    run.ask(question.answer("rename the open room", Command::Agreed(Agreed::Team(action.into())))).await
+}
+
+/// Refuses what cannot be done with a private room.
+async fn check_private_rooms(run: &Run, action: &mut TeamAction) -> Result<(), Problem> {
+    let node = run.node();
+    match action {
+        TeamAction::Room { is_private: true, from: Some(_), .. } => {
+            Err(Problem::new("usage", "a private room begins empty: it cannot bring a history along"))
+        }
+        TeamAction::Create { from: Some(source), .. } | TeamAction::Room { from: Some(source), .. } => {
+            lookup::expand(&node, source, Purpose::Harmless).await?;
+            team::private::refuse(&node, source, "its history stays there: `invite` adds colleagues to it").await
+        }
+        TeamAction::Archive { target, .. } => {
+            lookup::expand(&node, target, Purpose::Harmless).await?;
+            team::private::refuse(&node, target, "cannot be archived: each member can `/leave` it").await
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Sends invitations. If one is for a former colleague, a person is asked first, and a script is told.
+async fn invite(run: &mut Run, team: &str, who: &[String]) -> Result<(), Problem> {
+    let node = run.node();
+    // An unknown team is reported before an unknown name.
+    let described = node.team(team.to_owned()).await?;
+    let names = who.iter().map(|name| name.trim_end_matches(',').to_owned()).collect();
+    let named = invitees::resolve(&node, Invitees::Listed(names)).await?;
+    let authors: Vec<_> = named.iter().map(|invitee| invitee.author).collect();
+    let warnings = team::private::return_warnings(&described, &authors);
+    let by_keys = |keys| Command::Team(Box::new(TeamAction::Invite { team: team.to_owned(), who: keys }));
+    if let Some(mut question) = question::former::before_inviting(&node, run.policy(), &named, by_keys).await {
+        for warning in &warnings {
+            question.text += &format!("\nPrivate: {warning}.");
+        }
+        return run.ask(question).await;
+    }
+    let keys = authors.iter().map(ToString::to_string).collect();
+    Box::pin(perform(run, TeamAction::Invite { team: team.to_owned(), who: keys })).await?;
+    run.warn_of_former_colleagues(&authors).await;
+    run.notices(warnings).await;
+    Ok(())
+}
+
+/// Fetches what the action depends on: the newest roster, the history that is brought along, or the people to invite.
+async fn catch_up_for(run: &mut Run, action: &TeamAction) -> Result<(), Problem> {
+    let node = run.node();
+    let waiting = run.policy().waiting;
+    let patience = waiting.for_members();
+    // A chat follows its teams all the time. It waits only before a right is taken away, since it may have just started.
+    let is_new_node = waiting.ends_node(&node);
+    if *action == TeamAction::List && is_new_node {
+        let before = node.teams().await?;
+        Box::pin(sync::catch_up_all(&node, patience)).await?;
+        let after = node.teams().await?;
+        run.notices(team::joining::new_joins(&before, &after)).await;
+    }
+    if let Some(team) = action.team() {
+        let revokes_as_member =
+            action.revokes() && node.team(team.to_owned()).await.is_ok_and(|team| team.role.is_some());
+        if is_new_node || revokes_as_member {
+            catch_up_team(run, team, action).await?;
+        }
+    }
+    match action {
+        TeamAction::Create { from: Some(source), .. } | TeamAction::Room { from: Some(source), .. }
+            if source.is_private() =>
+        {
+            catch_up_source(run, source).await?;
+        }
+        TeamAction::Rename { .. } if is_new_node => catch_up_titles(run).await?,
+        TeamAction::Invite { who, .. } if !who.is_empty() => waiting.find_peers(&node).await,
+        _ => {}
+    }
+    Ok(())
+}
+
+/// Fetches the newest roster and, before somebody goes, their last messages.
+async fn catch_up_team(run: &Run, team: &str, action: &TeamAction) -> Result<(), Problem> {
+    let node = run.node();
+    let waiting = run.policy().waiting;
+    let is_in_sync = sync::catch_up(&node, team, waiting.for_members()).await?;
+    let ends_membership = matches!(action, TeamAction::Remove { .. } | TeamAction::Leave { .. });
+    // Another process's node has been receiving all along. Without the roster in sync, there is nobody to fetch from.
+    let can_fetch_more = is_in_sync && !node.is_attached();
+    if !ends_membership || !can_fetch_more {
+        return Ok(());
+    }
+    // The departing member's messages are fetched first. Any that come later are marked as written after the departure.
+    waiting.fetch_mail(&node).await;
+    let fetching = sync::rooms(&node, team, ANSWER_OF_MEMBERS);
+    if let Ok(fetched) = tokio::time::timeout(waiting.for_last_messages(), fetching).await {
+        fetched?;
+    }
+    Ok(())
+}
+
+/// Says so if the node can list only the latest changes of a team.
+async fn warn_of_short_log(run: &mut Run) {
+    if !run.node().capabilities().team_upkeep {
+        let text = "the distchat that is running is an older release, which shows at most 50 changes: restart it";
+        run.notice(text.to_owned()).await;
+    }
+}
+
+/// Titles are messages, so a node that has just started needs more than the rosters to know them.
+async fn catch_up_titles(run: &Run) -> Result<(), Problem> {
+    let node = run.node();
+    let waiting = run.policy().waiting;
+    let patience = waiting.for_members().min(ANSWER_OF_MEMBERS);
+    let teams = node.teams().await?;
+    let has_relay = teams.iter().any(|team| team.relay.is_some() && team.is_in_sync);
+    let fetching = async {
+        if has_relay {
+            waiting.fetch_mail(&node).await;
+        }
+        let syncing = try_join_all(teams.iter().map(|team| sync::rooms(&node, &team.name, patience)));
+        syncing.await
+    };
+    // A long history is not worth waiting for.
+    if let Ok(fetched) = tokio::time::timeout(patience, fetching).await {
+        fetched?;
+    }
+    // This request only serves to wait: the node answers it once the fetched titles are on disk.
+    node.team_titles().await?;
+    Ok(())
+}
+
+/// Fetches the newest messages of a room whose history comes into a team.
+async fn catch_up_source(run: &mut Run, source: &RoomName) -> Result<(), Problem> {
+    let node = run.node();
+    let resolved = node.resolve(source).await?;
+    node.visit_room(&resolved).await?;
+    if let Err(why) = catch_up::wait(&node, &resolved, run.policy().waiting.for_members()).await {
+        let mut text = format!("{why}: the new room may lack its newest messages");
+        if resolved.team().is_some() {
+            text += ", and may show messages that were hidden";
+        }
+        run.notice(text).await;
+    }
+    Ok(())
+}
+
+/// Carries out an action without asking, and gives the members time to hear of it.
+pub(super) async fn perform(run: &mut Run, action: TeamAction) -> Result<(), Problem> {
+    let node = run.node();
+    let waiting = run.policy().waiting;
+    if team::introduces_user(&node, &action).await {
+        people::name_before_meeting(run).await?;
+    }
+    if let TeamAction::Remove { team, who, fetch: true, .. } = &action {
+        Box::pin(fetch_files(run, team, who)).await?;
+    }
+    let mut removed = Vec::new();
+    match Box::pin(team::run(&node, action.clone())).await? {
+        TeamOutcome::Created(room) => private::conclude(run, vec![PrivateReport::Joined(room)]).await?,
+        TeamOutcome::ToExport { team, folder } => Box::pin(export_team(run, ExportRequest { team, folder })).await?,
+        // The roster does not change, so the team has nothing to hear of.
+        TeamOutcome::ToCreatePrivate { short_name, lifetime, with } => {
+            return Box::pin(unlisted::create(run, &short_name, lifetime, &with)).await;
+        }
+        TeamOutcome::Reported(reports) => {
+            for report in reports {
+                if let TeamReport::Removed { person, .. } = &report {
+                    removed.push(person.author);
+                }
+                run.tell(Report::Team(report.into())).await;
+            }
+        }
+    }
+    let access = team::relay_access_notice(&node, &action).await;
+    run.notices(access).await;
+    match &action {
+        TeamAction::List => closed::list(run).await?,
+        TeamAction::Log { .. } => warn_of_short_log(run).await,
+        // A chat needs no test: it gets the node's warning if the relay does not answer.
+        TeamAction::Via { team, .. } if run.policy().is_shell() => test_relay(run, team).await?,
+        _ => {}
+    }
+    if let Some(undelivered) = sync::spread(&node, &action, waiting.for_team()).await? {
+        run.tell(Report::Team(undelivered.into())).await;
+    }
+    if let TeamAction::Remove { team, .. } = &action {
+        Box::pin(settle_files(run, team, &removed)).await?;
+    }
+    if action.is_change() {
+        waiting.linger(&node).await;
+    }
+    Ok(())
+}
+
+/// Tries to reach a team's relay, and tells its state.
+async fn test_relay(run: &mut Run, team: &str) -> Result<(), Problem> {
+    let node = run.node();
+    let all_rooms = Vec::new();
+    let relays = node.exchange_mail(all_rooms).await?;
+    let relay = relays.iter().find(|relay| relay.room.team() == Some(team));
+    run.notices(relay.map(via::report::state)).await;
+    Ok(())
+}
+
+/// Exports a team. That may take hours, so a chat and the page run it as a transfer, beside what the user does next.
+async fn export_team(run: &mut Run, request: ExportRequest) -> Result<(), Problem> {
+    let policy = run.policy();
+    // In a terminal, each transfer belongs to a room. So a chat without a current room exports below, as a shell does.
+    let can_transfer = policy.has_buttons() || run.context.current.is_some();
+    if can_transfer && !policy.is_shell() {
+        run.outcome.transfer = Some(FileAction::Export(request));
+        return Ok(());
+    }
+    let node = run.node();
+    let (sender, mut progress) = watch::channel(ExportProgress::default());
+    let mut exporting = Box::pin(export::run(&node, request, run.context.download_dir.clone(), &sender));
+    let summary = loop {
+        tokio::select! {
+            summary = &mut exporting => break summary?,
+            Ok(()) = progress.changed(), if policy.is_shell() => {
+                let latest = *progress.borrow_and_update();
+                run.tell(Report::Exporting(latest)).await;
+            }
+        }
+    };
+    run.tell(Report::TeamExported(summary.into())).await;
+    Ok(())
+}
+
+/// Fetches the files that only these members hold. A fetch that fails or stalls does not prevent their removal.
+async fn fetch_files(run: &mut Run, team: &str, keys: &[String]) -> Result<(), Problem> {
+    let node = run.node();
+    let team = node.team(team.to_owned()).await?;
+    let departing = team::files::departing(&team, keys);
+    // A node that has just started may not have met them yet, and a removal loses their files for good.
+    let is_new_node = run.policy().waiting.ends_node(&node);
+    if !is_new_node && !team::files::has_source(&team, &departing) {
+        return Ok(());
+    }
+    let survey = team::files::survey(&node, &team, &departing).await;
+    // This comes first, because the downloads would evict spare copies.
+    survey.keep_held(&node).await;
+    let at_risk = survey.at_risk;
+    if at_risk.is_empty() {
+        return Ok(());
+    }
+    let names = team::files::names(&at_risk);
+    // A chat would show this only after the removal.
+    if run.policy().is_shell() {
+        run.notice(format!("downloading {names}; to remove at once, press Ctrl-C and leave out --fetch")).await;
+    }
+    let patience = run.policy().waiting.for_files();
+    let Ok(failures) = tokio::time::timeout(patience, team::files::fetch(&node, at_risk)).await else {
+        let why = format!("nobody is removed yet, because the download of {names} goes on: repeat the removal later");
+        return Err(Problem::new("unconfirmed", why));
+    };
+    run.notices(failures).await;
+    Ok(())
+}
+
+/// Keeps the files of these removed members that are here, and names those that nobody who stays is known to hold.
+async fn settle_files(run: &mut Run, team: &str, removed: &[AuthorId]) -> Result<(), Problem> {
+    let node = run.node();
+    let team = node.team(team.to_owned()).await?;
+    let survey = team::files::survey(&node, &team, removed).await;
+    survey.keep_held(&node).await;
+    run.notices(survey.unchecked_notice()).await;
+    let missing = survey.at_risk;
+    if !missing.is_empty() {
+        let names = team::files::names(&missing);
+        let fact = format!("no member of {} who is online seems to have these files", team.name);
+        let first_try =
+            if team.relay.is_some() { "download them now, while the relay may still have them, or " } else { "" };
+        run.notice(format!("{fact}, so {first_try}ask their sender for them: {names}")).await;
+    }
+    Ok(())
+}

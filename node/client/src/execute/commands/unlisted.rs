@@ -1,0 +1,276 @@
+//! The commands for a team's private rooms and group messages.
+
+use distchat_node::{AuthorId, Lifetime, Person, Post, RoomName, TeamError};
+
+use super::people;
+use super::run::Run;
+use crate::execute::profile;
+use crate::features::catch_up;
+use crate::features::private::invitees::Invitees;
+use crate::features::private::via::mailbox;
+use crate::features::team::private::{self, PrivateRoom};
+use crate::features::team::report::{name, names};
+use crate::features::team::{TeamReport, groups, lookup, newcomers, sync, team_of, titles};
+use crate::model::command::{Agreed, Command};
+use crate::model::question::{Consent, Question};
+use crate::model::report::Report;
+use crate::rpc::Problem;
+
+/// Returns the current room, if it is a private room of a team or a group message.
+pub(super) async fn current(run: &Run) -> Result<Option<PrivateRoom>, Problem> {
+    match &run.context.current {
+        Some(room) => PrivateRoom::find(&run.context.node, room).await,
+        None => Ok(None),
+    }
+}
+
+async fn require(run: &Run, room: &RoomName) -> Result<PrivateRoom, Problem> {
+    let found = PrivateRoom::find(&run.context.node, room).await?;
+    found.ok_or_else(|| TeamError::UnknownRoom(room.clone()).into())
+}
+
+pub(super) async fn create(
+    run: &mut Run,
+    short_name: &RoomName,
+    lifetime: Option<Lifetime>,
+    with: &[String],
+) -> Result<(), Problem> {
+    let node = run.node();
+    private::require_capability(&node)?;
+    let team = node.team(team_of(short_name)?).await?;
+    let namesakes = lookup::fitting(&team, short_name);
+    if namesakes.iter().any(|namesake| !namesake.is_left) {
+        let why = format!("you already have a private room {short_name}: add people to it, or choose another name");
+        return Err(Problem::new("bad-room", why));
+    }
+    let colleagues = private::colleagues(&node, &team.name, with).await?;
+    let authors = colleagues.iter().map(|person| person.author).collect();
+    create_with(run, short_name.clone(), None, lifetime, authors).await
+}
+
+async fn create_with(
+    run: &mut Run,
+    short_name: RoomName,
+    title: Option<String>,
+    lifetime: Option<Lifetime>,
+    with: Vec<AuthorId>,
+) -> Result<(), Problem> {
+    let node = run.node();
+    let room = node.create_private_team_room(short_name, lifetime, with.clone()).await?;
+    let nick = run.context.nick.clone();
+    run.enter(&room, nick.as_deref()).await?;
+    // The room exists by now, so its members must get it even without a title.
+    if title.is_some()
+        && let Err(problem) = node.rename_team_room(room.clone(), title).await
+    {
+        run.notice(format!("the new room has no title yet: {problem}")).await;
+    }
+
+    let created = require(run, &room).await?;
+    let mut added: Vec<Person> = created.team.members.iter().map(|member| member.person.clone()).collect();
+    added.retain(|person| with.contains(&person.author));
+    let shown = created.shown();
+    let text = if !added.is_empty() {
+        format!("you are in the private room {shown}, with {}", names(&added))
+    } else if run.policy().is_shell() {
+        let typed = lookup::name_to_type(&created.team, &created.details);
+        format!("only you are in the private room {shown}; `distchat invite {typed} WHO` adds colleagues")
+    } else {
+        format!("only you are in the private room {shown}; `/invite WHO` adds colleagues")
+    };
+    run.tell(Report::Team(TeamReport::PrivateRoomCreated { room, text }.into())).await;
+    if let Some(lifetime) = lifetime {
+        run.notice(format!("messages and files in {shown} disappear after {lifetime}; members can still make copies"))
+            .await;
+    }
+    if added.is_empty() {
+        // This also deposits, so that the user's other devices get the room.
+        run.policy().waiting.fetch_mail(&node).await;
+        return Ok(());
+    }
+    deliver(run, &created, &added).await
+}
+
+/// Adds colleagues. If one of the names is wrong, nobody is added.
+pub(super) async fn add(run: &mut Run, target: PrivateRoom, who: Option<Invitees>) -> Result<(), Problem> {
+    let node = run.node();
+    let room = &target.details.room;
+    let team = &target.team.name;
+    let shown = target.shown();
+    refuse_group(run, &target)?;
+    let Some(who) = who else {
+        let why = format!("{shown} has no invitation to pass on: give `invite` the names of the colleagues to add");
+        return Err(Problem::new("team-room", why));
+    };
+    catch_up_team(run, team).await?;
+    let found = match who {
+        Invitees::Listed(listed) => private::colleagues(&node, team, &listed).await,
+        Invitees::Typed(text) => private::typed_colleagues(&node, team, &text).await,
+    };
+    let added = found.map_err(|problem| Problem { message: format!("nobody was added: {problem}"), ..problem })?;
+    if added.is_empty() {
+        return Err(Problem::new("usage", "nobody was added: name a colleague other than yourself"));
+    }
+    people::name_before_writing(run).await?;
+    for person in &added {
+        node.invite(room.clone(), person.author).await?;
+        let text = format!("you added {} to {shown}; they get its whole history, for good", name(person));
+        let report = TeamReport::Added { room: room.clone(), to: person.author, text };
+        run.tell(Report::Team(report.into())).await;
+    }
+    deliver(run, &target, &added).await
+}
+
+fn refuse_group(run: &Run, target: &PrivateRoom) -> Result<(), Problem> {
+    if !target.details.is_group {
+        return Ok(());
+    }
+    let command = if run.policy().is_shell() { "distchat send dm/WHO,WHO" } else { "/msg WHO,WHO" };
+    let why = format!("the people in a group message stay the same: `{command}` begins one with other people");
+    Err(Problem::new("team-room", why))
+}
+
+/// A node that has just started does not know yet who has joined the team, or was removed.
+async fn catch_up_team(run: &Run, team: &str) -> Result<(), Problem> {
+    let node = run.node();
+    if let Some(patience) = run.policy().waiting.for_own_node(&node) {
+        sync::catch_up(&node, team, patience).await?;
+    }
+    Ok(())
+}
+
+/// Gets a room's messages to a member or the relay, or says that they may lack some. A node does not serve a left room.
+pub(super) async fn deliver_before_leaving(run: &mut Run, target: &PrivateRoom) {
+    let node = run.node();
+    let room = &target.details.room;
+    let others = target.others(node.author());
+    let is_served = !target.details.is_left && target.team.role.is_some();
+    if !is_served || others.is_empty() {
+        return;
+    }
+    let patience = run.policy().waiting.for_team();
+    // A failure must not keep the user in the room.
+    let waiting = Box::pin(newcomers::deliver(&node, room, &others, patience)).await;
+    let has_reached_member = waiting.is_ok_and(|waiting| waiting.len() < others.len());
+    let is_at_relay = mailbox::of(&node, room).await.iter().any(|relay| relay.is_deposited);
+    if !has_reached_member && !is_at_relay {
+        let shown = target.shown();
+        let remedy = format!("to deliver them, `/join {room}` and stay until one is online");
+        run.notice(format!("nobody else in {shown} was reached, so they may lack your last messages; {remedy}")).await;
+    }
+}
+
+/// Gets the room to those who were added, or says that they have to wait.
+async fn deliver(run: &mut Run, target: &PrivateRoom, added: &[Person]) -> Result<(), Problem> {
+    let node = run.node();
+    let waiting = if run.policy().is_shell() {
+        let patience = run.policy().waiting.for_team();
+        Box::pin(newcomers::deliver(&node, &target.details.room, added, patience)).await?
+    } else {
+        newcomers::out_of_reach(&node, &target.team, added).await
+    };
+    if !waiting.is_empty() {
+        let text = format!(
+            "{} has not reached {} yet: they get it once they are online with release 0.7 or later, while \
+             distchat runs here",
+            target.shown(),
+            names(&waiting)
+        );
+        let report = TeamReport::Undelivered { team: target.team.name.clone(), text };
+        run.tell(Report::Team(report.into())).await;
+    }
+    Ok(())
+}
+
+/// Nobody can be removed from the room alone, so this offers a fresh room without them.
+pub(super) async fn remove(run: &mut Run, target: PrivateRoom, who: &[String], confirmed: bool) -> Result<(), Problem> {
+    let node = run.node();
+    let policy = run.policy();
+    refuse_group(run, &target)?;
+    let room = target.details.room;
+    if let Some(patience) = policy.waiting.for_own_node(&node) {
+        node.visit_room(&room).await?;
+        if let Err(why) = catch_up::wait(&node, &room, patience).await {
+            run.notice(format!("{why}: whoever was added lately may be missing here")).await;
+        }
+    }
+    let target = require(run, &room).await?;
+    let shown = target.shown();
+    let left_out = private::colleagues(&node, &target.team.name, who).await?;
+    if left_out.is_empty() {
+        return Err(Problem::new("usage", "you cannot remove yourself: `/leave` in the chat leaves the room"));
+    }
+    let mut staying = target.others(node.author());
+    for person in &left_out {
+        let Some(place) = staying.iter().position(|member| member.author == person.author) else {
+            return Err(Problem::new("unknown-person", format!("{} is not in {shown}", name(person))));
+        };
+        staying.remove(place);
+    }
+
+    let without = names(&left_out);
+    let readers = if staying.is_empty() { "you alone".to_owned() } else { format!("you and {}", names(&staying)) };
+    let text = format!(
+        "Nobody can be removed from a private room, except by removing them from the team. The new room is for \
+         {readers}, and begins empty. The old {shown} stays, and {without} can still read what is written there."
+    );
+    let authors: Vec<AuthorId> = staying.iter().map(|person| person.author).collect();
+    let old_title = target.team.titles.get(&room).unwrap_or(&target.details.label);
+    let title = titles::without(old_title, &without);
+    if confirmed {
+        run.notice(text).await;
+        return create_fresh(run, authors, title).await;
+    }
+    if !policy.has_dialogs() && !policy.is_shell() {
+        return Err(Problem::new("usage", format!("{text} Nothing was done: add `yes` to create the new room.")));
+    }
+    let consent = Consent::RequiredInTime { fallback: "nothing is changed" };
+    let question = Question::yes_or_no(format!("create a new room without {without}?"), consent);
+    let question = Question { title: "new room", text, ..question };
+    let create = Command::Agreed(Agreed::FreshRoom { with: authors, title });
+    run.ask(question.answer(format!("New room without {without}"), create)).await
+}
+
+/// Creates a room with the label and the lifetime of the current one.
+pub(super) async fn create_fresh(run: &mut Run, with: Vec<AuthorId>, title: String) -> Result<(), Problem> {
+    let room = run.current()?;
+    let old = require(run, &room).await?;
+    let short_name = RoomName::parse_local(&format!("{}/{}", old.team.name, old.details.label));
+    let short_name = short_name.map_err(|error| Problem::new("bad-label", error.to_string()))?;
+    create_with(run, short_name, Some(title), old.details.lifetime, with).await
+}
+
+pub(super) async fn open_group(run: &mut Run, with: Vec<String>) -> Result<(), Problem> {
+    let room = groups::open(&run.node(), &with).await?;
+    let nick = run.context.nick.clone();
+    run.enter(&room, nick.as_deref()).await?;
+    explain_new_group(run, &room).await;
+    // The other front ends show which room is the current one.
+    if !run.policy().has_dialogs()
+        && let Some(info) = run.node().room_info(&room)
+    {
+        run.tell(Report::Switched(info)).await;
+    }
+    Ok(())
+}
+
+async fn explain_new_group(run: &mut Run, group: &RoomName) {
+    let node = run.node();
+    if let Some(why) = Box::pin(groups::explain_new(&node, group)).await {
+        run.notice(why).await;
+    }
+}
+
+pub(super) async fn message_group(run: &mut Run, with: Vec<String>, text: String) -> Result<(), Problem> {
+    let node = run.node();
+    let group = groups::open(&node, &with).await?;
+    let target = require(run, &group).await?;
+    let room = node.open_room(&group).await?;
+    if run.policy().is_person_in_chat() {
+        profile::take_login_name(&room).await?;
+    }
+    room.post(Post::text(text)).await?;
+    explain_new_group(run, &group).await;
+    run.outcome.written_to = Some(group);
+    deliver(run, &target, &target.others(node.author())).await
+}

@@ -1,0 +1,107 @@
+//! How a chat begins: its options, and the opening of its rooms.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use distchat_node::{ProfileState, RoomName};
+
+use crate::execute::{Outcome, commands, profile};
+use crate::features::homes::new_room;
+use crate::features::private;
+use crate::model::report::Report;
+use crate::rpc::Client;
+
+/// The options that all chats have.
+#[derive(Clone, Debug)]
+pub struct SessionOptions {
+    pub rooms: Vec<RoomName>,
+    /// Whether the user has named the rooms for this run.
+    pub rooms_are_given: bool,
+    /// The nick that was given for this run.
+    pub nick: Option<String>,
+    /// How long to wait at the end until others have the messages.
+    pub linger: Duration,
+    /// Whether the user has set `linger`. It then also limits the wait for files.
+    pub linger_is_given: bool,
+    /// Where files are saved, if not in the usual folder.
+    pub download_dir: Option<PathBuf>,
+    /// Whether a script gets what is written in conversations that are not accepted yet.
+    pub requests: bool,
+    /// A notice that another process's node is used.
+    pub attached: Option<String>,
+    /// What a person is told in place of `attached`, if that process is a chat, too.
+    pub second_window: Option<String>,
+}
+
+impl SessionOptions {
+    /// Returns the rooms in which a person begins: those given, or else those joined, or else the default ones.
+    pub fn first_rooms(&self, state: &ProfileState) -> Vec<RoomName> {
+        if self.rooms_are_given || state.joined.is_empty() { self.rooms.clone() } else { state.joined.clone() }
+    }
+
+    /// If a person has left the first of these rooms for a [new one](new_room) on this network, puts that first, so that they
+    /// meet the others there again. Returns the notice about that.
+    pub async fn resume_new_room(&mut self, node: &Client, state: &ProfileState) -> Option<String> {
+        let given = self.rooms.first()?.clone();
+        let new = new_room::joined_here(node, &given, &state.joined).await?;
+        if self.rooms.contains(&new) {
+            return None;
+        }
+        let notice = format!("you are in {new}, as last time on this network; /join {given} goes to your own {given}");
+        self.rooms.insert(0, new);
+        Some(notice)
+    }
+}
+
+/// Opens rooms. The first one becomes the current room.
+///
+/// `nick` is posted in all open rooms. If the user `is_person`, and not a script, it is also saved in the profile.
+pub async fn open(node: Client, rooms: Vec<RoomName>, nick: Option<String>, is_person: bool) -> Outcome {
+    let mut outcome = Outcome::default();
+    for name in rooms {
+        // A room that another program has already opened sends no event, so it is reported here.
+        outcome.reports.extend(node.room_info(&name).map(Report::Switched));
+        match node.open_room(&name).await {
+            Ok(_) => {
+                outcome.current.get_or_insert(name);
+            }
+            Err(error) => {
+                outcome.failure.get_or_insert_with(|| format!("no room could be opened: {error}"));
+                outcome.reports.push(error.into());
+            }
+        }
+    }
+    // It is a failure only if no room at all has opened.
+    if outcome.current.is_some() {
+        outcome.failure = None;
+    }
+    if let Some(nick) = nick {
+        let mut rooms = node.rooms();
+        // A name is a message that stays in the room for good, so it should not be repeated.
+        rooms.retain(|room| room.nick.as_ref() != Some(&nick));
+        match profile::set_nick(&node, rooms, &nick, is_person).await {
+            Ok(failed_rooms) => outcome.reports.extend(failed_rooms),
+            Err(problem) => outcome.reports.push(problem.into()),
+        }
+        if !is_person {
+            outcome.nick = Some(nick);
+        }
+    }
+    outcome
+}
+
+/// Opens the first rooms of a chat, and reports the requests and invitations that wait.
+///
+/// A person's own node also receives again the rooms of their teams that were left, so that mentions there arrive.
+pub async fn begin(node: Client, rooms: Vec<RoomName>, nick: Option<String>, is_person: bool) -> Outcome {
+    let mut outcome = open(node.clone(), rooms, nick, is_person).await;
+    if is_person {
+        match commands::receive_left_rooms(&node).await {
+            Ok(notice) => outcome.reports.extend(notice),
+            Err(problem) => outcome.reports.push(problem.into()),
+        }
+    }
+    outcome.reports.extend(outcome.current.as_ref().and_then(|room| commands::namesake_notice(&node, room)));
+    outcome.reports.extend(private::waiting(&node).await.into_iter().map(Report::Private));
+    outcome
+}

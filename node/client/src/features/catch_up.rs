@@ -1,0 +1,94 @@
+//! Waiting until a room has what its peers have.
+
+use std::time::Duration;
+
+use distchat_node::{RoomName, RoomState, SyncState};
+use tokio::time::{Instant, sleep};
+
+use crate::features::private::via::mailbox;
+use crate::rpc::{Client, Problem};
+
+/// How often the room's state is checked.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// For how long a room must be in sync. Peers are found at about the same time, and a later one may hold more.
+const SETTLE_TIME: Duration = Duration::from_millis(500);
+/// How long a member on the LAN who does not use the relay may take to be found.
+const DISCOVERY_TIME: Duration = Duration::from_secs(2);
+/// How long a sync with peers may make no progress.
+const STUCK_AFTER: Duration = Duration::from_secs(60);
+
+/// Waits until an open room is in sync with its peers. The error says what has failed, and why.
+///
+/// If no peer comes within `first_peer_timeout`, it is enough to have fetched the mailbox of a relay.
+pub async fn wait(node: &Client, name: &RoomName, first_peer_timeout: Duration) -> Result<(), String> {
+    // Another process's node reports its state only to programs that want its events.
+    let _notices = node.notices().await;
+    let mut relays = mailbox::exchange(node, name).await;
+    while relays.iter().any(mailbox::is_fetching) {
+        sleep(POLL_INTERVAL).await;
+        relays = mailbox::exchange(node, name).await;
+    }
+    let is_mailbox_fetched = relays.iter().any(|relay| relay.is_fetched);
+    // If no member is at the relay, only those on the LAN can come, and they are found sooner.
+    let is_nobody_at_relay = is_mailbox_fetched && relays.iter().all(|relay| relay.peers == 0);
+    let first_peer_timeout =
+        if is_nobody_at_relay { first_peer_timeout.min(DISCOVERY_TIME) } else { first_peer_timeout };
+
+    let mut state = SyncState::Alone;
+    let mut since = Instant::now();
+    loop {
+        let info = node.room_info(name);
+        let current = info.as_ref().map_or(SyncState::Alone, |info| info.sync);
+        if info.is_some_and(|info| info.state == RoomState::Paused) {
+            return Err(failure(name, "it is paused: it is full, or its history cannot be written"));
+        }
+        if current != state {
+            state = current;
+            since = Instant::now();
+        }
+        let has_timed_out = since.elapsed() >= first_peer_timeout;
+        let why = match state {
+            SyncState::InSync if since.elapsed() >= SETTLE_TIME => return wait_until_stored(node, name).await,
+            SyncState::Alone if has_timed_out && is_mailbox_fetched => return Ok(()),
+            SyncState::Alone if has_timed_out && !relays.is_empty() => {
+                "nobody else is online in it, and its relay sends nothing"
+            }
+            SyncState::Alone if has_timed_out => "nobody else is online in it",
+            SyncState::Comparing | SyncState::CatchingUp { .. } if since.elapsed() >= STUCK_AFTER => {
+                "the other computers send nothing"
+            }
+            _ => {
+                sleep(POLL_INTERVAL).await;
+                continue;
+            }
+        };
+        if name.is_conversation() && is_own_key_retired(node).await {
+            return Err(failure(name, "this profile's key was replaced, and nobody sends it direct messages any more"));
+        }
+        return Err(failure(name, why));
+    }
+}
+
+/// A node of an older release knows of no retirement.
+async fn is_own_key_retired(node: &Client) -> bool {
+    let retirements = node.retirements().await.unwrap_or_default();
+    retirements.iter().any(|retirement| retirement.author == node.author())
+}
+
+/// A room is in sync before the peers' messages are on disk. The node answers `fingerprint` only once they
+/// are, so that request serves to wait for the disk.
+async fn wait_until_stored(node: &Client, name: &RoomName) -> Result<(), String> {
+    match node.fingerprint(name.clone()).await {
+        Ok(_) => Ok(()),
+        Err(problem) => Err(failure(name, &problem.message)),
+    }
+}
+
+fn failure(name: &RoomName, why: &str) -> String {
+    format!("{name} could not catch up, since {why}")
+}
+
+/// Returns the problem of a room that was read although [`wait`] had failed for this reason.
+pub fn behind(why: String) -> Problem {
+    Problem::new("unconfirmed", format!("{why}: newer messages may be missing"))
+}

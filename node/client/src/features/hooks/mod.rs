@@ -1,0 +1,7 @@
+//! The commands for webhooks, and their reports. [`crate::rpc::hooks`] serves the webhooks.
+
+mod action;
+mod report;
+
+pub use self::action::HookAction;
+pub use self::report::HookReport;

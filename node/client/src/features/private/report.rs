@@ -1,0 +1,555 @@
+//! What users are told about private rooms and conversations, as text and as JSON.
+
+use distchat_node::{
+    AuthorId, Contact, Exclusion, Invitation, Key, Lifetime, Member, Move, Person, RoomName, Secret, Standing,
+    Succession, Trust,
+};
+use serde_json::{Value, json};
+
+use super::secret;
+use super::via::report::RelayReport;
+use crate::base::escape::visible;
+use crate::base::hints::CHAT_PREFIX;
+use crate::base::names::name;
+use crate::base::wording::Wording;
+use crate::features::team::unlisted::{is_to_group, may_be_private};
+
+/// How many invited members a notice names.
+const MAX_NAMED: usize = 30;
+
+#[derive(Clone, Debug)]
+pub enum PrivateReport {
+    Joined(RoomName),
+    /// The only report with a secret.
+    Invitation {
+        room: RoomName,
+        text: Secret<String>,
+        lifetime: Option<Lifetime>,
+    },
+    InvitationSent {
+        room: RoomName,
+        to: Contact,
+    },
+    Invited(Box<Invitation>),
+    Declined(Box<Invitation>),
+    Request(Contact),
+    /// A contact has changed.
+    Contact(Contact),
+    /// By this name, the user may mean somebody else than this contact.
+    Doubt {
+        contact: Contact,
+        name: String,
+        /// The namesakes that may be the same person.
+        new_keys: Vec<AuthorId>,
+    },
+    /// A name has moved to this contact.
+    Rebound {
+        contact: Contact,
+        /// The alias that the contact had before.
+        was: RoomName,
+        /// The new alias of the conversation that had the name.
+        old: Option<RoomName>,
+    },
+    /// The safety code, which two people compare to verify each other's keys.
+    Code {
+        contact: Contact,
+        code: String,
+    },
+    Contacts {
+        contacts: Vec<Contact>,
+        invitations: Vec<Invitation>,
+    },
+    /// A contact has retired their key, and these keys are offered in its place.
+    Retired {
+        contact: Contact,
+        offered: Vec<AuthorId>,
+    },
+    /// These members would move on to a successor.
+    Remaining {
+        room: RoomName,
+        members: Vec<Member>,
+    },
+    /// Like `Remaining`, for `move`. It also shows each member's number of messages, which reveals who has filled the room.
+    Moving {
+        room: RoomName,
+        members: Vec<Member>,
+    },
+    /// An author's messages in an old room were deleted.
+    Thinned {
+        room: RoomName,
+        author: AuthorId,
+        messages: u64,
+    },
+    /// These members were invited to the successor.
+    Moved {
+        room: RoomName,
+        members: Vec<Member>,
+    },
+    /// Another member has moved on to a successor.
+    MovedOn(Box<Move>),
+    /// The user stays in this room, although others have moved on.
+    Dismissed(RoomName),
+    /// These members are not invited to the successor, although the user has not removed them.
+    Excluded(Vec<(Member, Exclusion)>),
+    /// Members of an earlier room have not followed.
+    Awaited(Succession),
+    /// The user no longer waits for the members of this earlier room to follow.
+    Unawaited(RoomName),
+    /// The alias `room` has passed to another room. The one that had it is now called `old`.
+    Replaced {
+        room: RoomName,
+        old: RoomName,
+    },
+    /// Other nodes have these direct messages in envelopes.
+    Carried {
+        room: RoomName,
+        keys: Vec<Key>,
+    },
+    /// A direct message is on this node only.
+    Undelivered(RoomName),
+    Relay(RelayReport),
+}
+
+impl PrivateReport {
+    /// Returns rows of data, and a notice. The rows are escaped; the caller must escape the notice.
+    /// `prefix` stands before a command's name.
+    pub fn text(&self, prefix: &str) -> (Vec<String>, Option<String>) {
+        self.text_in(prefix, Wording::Plain)
+    }
+
+    pub(crate) fn text_in(&self, prefix: &str, wording: Wording) -> (Vec<String>, Option<String>) {
+        (self.rows(wording).iter().map(|row| visible(row).into_owned()).collect(), self.notice(prefix))
+    }
+
+    fn rows(&self, wording: Wording) -> Vec<String> {
+        let heading = |room: &RoomName, count: usize| match wording {
+            Wording::Plain => format!("who comes with you from {room} to the new room: {count}"),
+            Wording::Released => format!("who moves on from {room} with you: {count}"),
+        };
+        match self {
+            Self::Joined(room) => vec![room.to_string()],
+            Self::Invitation { text, .. } => vec![text.expose().clone()],
+            Self::Contact(contact) => vec![row(contact)],
+            Self::Code { contact, code } => {
+                let groups: Vec<&str> = code.split(' ').collect();
+                [row(contact)].into_iter().chain(groups.chunks(4).map(|groups| groups.join(" "))).collect()
+            }
+            Self::Contacts { contacts, invitations } => {
+                let listed = |invitation: &Invitation| {
+                    format!("{} (id {})", invited(invitation, wording), invitation.key.id.short())
+                };
+                contacts.iter().map(row).chain(invitations.iter().map(listed)).collect()
+            }
+            Self::Remaining { room, members } => {
+                let rows = members.iter().map(|member| format!("{}  {}", member.author.short(), name(&member.nick)));
+                [heading(room, members.len())].into_iter().chain(rows).collect()
+            }
+            Self::Moving { room, members } => {
+                let rows = members.iter().map(|member| member_in(member, wording));
+                [heading(room, members.len())].into_iter().chain(rows).collect()
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    fn notice(&self, prefix: &str) -> Option<String> {
+        Some(match self {
+            Self::Joined(room) if may_be_private(room) => {
+                format!("you are in {room}; `{prefix}team` shows who can read it")
+            }
+            Self::Joined(room) if room.team().is_some() => {
+                format!("you are in {room}, which the whole team can read; `{prefix}team` lists its rooms")
+            }
+            Self::Joined(room) => format!("you are in the private room {room}; `{prefix}invite` lets others in"),
+            Self::Invitation { room, lifetime, .. } => {
+                let keeps = lifetime_clause(*lifetime, Wording::Plain);
+                format!("whoever has this can read all of {room}{keeps}, for good; they join with `{prefix}accept`")
+            }
+            Self::InvitationSent { room, to } => format!("{} is invited to {room}", who(to)),
+            Self::Invited(invitation) => {
+                let which = format!("{} {}", partner_name(&invitation.via), invitation.label);
+                // `accept` would take a name with a `~` for a pasted invitation, and a group message has no name.
+                let needs_id = secret::is_meant(&which) || is_to_group(invitation);
+                let which = if needs_id { invitation.key.id.short() } else { which };
+                format!(
+                    "{}; `{prefix}accept {which}` joins, `{prefix}decline {which}` declines",
+                    invited(invitation, Wording::Plain)
+                )
+            }
+            Self::Declined(invitation) if is_to_group(invitation) => {
+                "the invitation is declined: you get nothing from this group message, and its members are not told"
+                    .to_owned()
+            }
+            Self::Declined(invitation) => {
+                format!(
+                    "the invitation to {} is declined; {} is not told",
+                    destination(invitation),
+                    person(&invitation.from)
+                )
+            }
+            Self::Request(contact) => {
+                let word = partner_name(&contact.room);
+                let doubt = namesakes(contact);
+                let hint = if doubt.is_empty() {
+                    String::new()
+                } else {
+                    rebind_hint(prefix, nick(contact), &contact.author.short())
+                };
+                let choices = format!("answer there, `{prefix}accept {word}` or `{prefix}block {word}`");
+                format!("{} writes to you for the first time{doubt}: {choices}{hint}", who(contact))
+            }
+            Self::Doubt { contact, name, new_keys } => {
+                let hint = match &new_keys[..] {
+                    [] => String::new(),
+                    [key] => rebind_hint(prefix, name, &key.short()),
+                    _ => rebind_hint(prefix, name, "KEY"),
+                };
+                format!("this goes to {}, {}{}{hint}", who(contact), trust(contact.trust), namesakes(contact))
+            }
+            Self::Rebound { contact, old, .. } => {
+                let name = partner_name(&contact.room);
+                let key = contact.author.short();
+                let old = old.as_ref().map(|old| format!("; your earlier messages are in {old}")).unwrap_or_default();
+                format!(
+                    "you now use {name}'s new key {key}, {}: `{prefix}verify {name}` checks that it is theirs{old}",
+                    trust(contact.trust)
+                )
+            }
+            Self::Code { contact, .. } => {
+                let verify = format!("{prefix}verify {}", partner_name(&contact.room));
+                format!("compare this in person with their screen; then `{verify} yes`, or `{verify} no`")
+            }
+            Self::Contacts { contacts, invitations } if contacts.is_empty() && invitations.is_empty() => {
+                "you have no contacts yet".to_owned()
+            }
+            Self::Contact(_) | Self::Contacts { .. } => return None,
+            // Only a plain name can be rebound, so there is nothing to offer.
+            Self::Retired { contact, .. } if !has_plain_name(contact) => {
+                format!("the key of {} was replaced, and gets no more messages", contact.room)
+            }
+            Self::Retired { contact, offered } => {
+                let key = if let [key] = offered[..] { key.short() } else { "KEY".to_owned() };
+                format!("{}{}", retired(contact, offered), rebind_hint(prefix, nick(contact), &key))
+            }
+            Self::Remaining { members, .. } if members.is_empty() => return None,
+            Self::Remaining { .. } => "check that the removed person is not in this list under another name".to_owned(),
+            Self::Moving { .. } if prefix == CHAT_PREFIX => {
+                "`with WHO` or `without WHO` chooses others; `yes` at the end moves".to_owned()
+            }
+            Self::Moving { .. } => "--with WHO or --without WHO chooses others".to_owned(),
+            Self::Thinned { room, author, .. } => {
+                format!("the messages of {} are deleted from {room}, which stays offline", author.short())
+            }
+            Self::Moved { room, members } if members.is_empty() => format!("you are alone in the new {room}"),
+            Self::Moved { room, members } => {
+                let names = list(members.iter().map(|member| named(member.author, Some(&member.nick))));
+                format!("invited to the new {room}: {names}; they use the old room until they accept")
+            }
+            Self::MovedOn(moved) => format!("{}; {}", moved_on(moved), after_move(moved, prefix)),
+            Self::Excluded(all) => format!("not invited: {}", list(all.iter().map(excluded))),
+            Self::Awaited(Succession { room, earlier, awaited, .. }) => {
+                let dismiss = if prefix == CHAT_PREFIX {
+                    format!("`/dismiss` in {earlier}")
+                } else {
+                    format!("`{prefix}dismiss {earlier}`")
+                };
+                format!("not in the new {room} yet: {}; {dismiss} stops waiting", list(awaited.iter().map(person)))
+            }
+            Self::Unawaited(room) => format!("you no longer wait for those in {room}; their invitations stay valid"),
+            Self::Relay(relay) => relay.notice(prefix),
+            Self::Dismissed(room) => format!("you stay in {room}, with everybody who has been in it"),
+            Self::Replaced { room, old } if room.is_conversation() => {
+                format!("{room} now goes to a new key; your earlier messages are in {old}")
+            }
+            Self::Replaced { room, old } => format!("{room} is a new room now; the old one is {old}"),
+            Self::Carried { room, .. } => format!(
+                "{room} is not reachable: others keep your message, encrypted, and pass it on when they are back"
+            ),
+            Self::Undelivered(room) => {
+                format!(
+                    "{room} is not reachable: your message will be delivered when they are back, if distchat is \
+                     running here"
+                )
+            }
+        })
+    }
+
+    pub fn json(&self) -> Value {
+        let members = |members: &[Member]| -> Value {
+            members.iter().map(|member| json!({"author": member.author, "nick": member.nick})).collect()
+        };
+        let (event, mut object) = match self {
+            Self::Joined(room) => ("joined", json!({"room": room})),
+            Self::Invitation { room, text, lifetime } => {
+                ("invitation", with_lifetime(json!({"room": room, "invitation": text}), *lifetime))
+            }
+            Self::InvitationSent { room, to } => ("invitation_sent", json!({"room": room, "to": to.author})),
+            Self::Invited(invited) => ("invited", invitation_json(invited)),
+            Self::Request(contact) => ("request", json!(contact)),
+            Self::Contact(contact) => ("contact", json!(contact)),
+            Self::Declined(declined) => ("declined", invitation_json(declined)),
+            Self::Doubt { contact, .. } => ("doubt", json!(contact)),
+            Self::Rebound { contact, was, old } => ("rebound", json!({"contact": contact, "was": was, "old": old})),
+            Self::Code { contact, code } => ("code", json!({"contact": contact, "code": code})),
+            Self::Contacts { contacts, invitations } => {
+                let invitations: Value = invitations.iter().map(invitation_json).collect();
+                ("contacts", json!({"contacts": contacts, "invitations": invitations}))
+            }
+            Self::Retired { contact, offered } => ("retired", json!({"contact": contact, "offered": offered})),
+            Self::Thinned { room, author, messages } => {
+                ("thinned", json!({"room": room, "author": author, "messages": messages}))
+            }
+            Self::Remaining { room, members: all } | Self::Moving { room, members: all } => {
+                ("remaining", json!({"room": room, "members": members(all)}))
+            }
+            Self::Moved { room, members: all } => ("moved", json!({"room": room, "members": members(all)})),
+            Self::MovedOn(moved) => {
+                let Move { room, by, left_out, invitation, is_rival, is_earlier, kept, .. } = &**moved;
+                let object = json!({
+                    "room": room, "by": by, "left_out": left_out, "invited": invitation.is_some(),
+                    "rival": is_rival, "earlier": is_earlier, "kept": kept,
+                });
+                ("moved_on", object)
+            }
+            Self::Relay(relay) => relay.json(),
+            Self::Excluded(all) => {
+                let mut rows = Vec::new();
+                for (member, reason) in all {
+                    rows.push(json!({"author": member.author, "nick": member.nick, "reason": reason}));
+                }
+                ("excluded", json!({"members": rows}))
+            }
+            Self::Awaited(succession) => ("awaited", json!(succession)),
+            Self::Dismissed(room) | Self::Unawaited(room) => ("dismissed", json!({"room": room})),
+            Self::Replaced { room, old } => ("replaced", json!({"room": room, "old": old})),
+            Self::Carried { room, keys } => {
+                ("carried", json!({"room": room, "ids": keys.iter().map(|key| key.id).collect::<Vec<_>>()}))
+            }
+            Self::Undelivered(room) => ("undelivered", json!({"room": room})),
+        };
+        if let Some(fields) = object.as_object_mut() {
+            fields.insert("event".to_owned(), event.into());
+        }
+        object
+    }
+}
+
+fn excluded((member, exclusion): &(Member, Exclusion)) -> String {
+    let why = match exclusion {
+        Exclusion::Blocked => "you have blocked them",
+        Exclusion::Retired => "this key was replaced",
+        Exclusion::Unconfirmed => "you have not accepted this new key",
+        Exclusion::Guest => "guests cannot be invited",
+        _ => "they were removed before",
+    };
+    format!("{} because {why}", named(member.author, Some(&member.nick)))
+}
+
+fn invitation_json(invitation: &Invitation) -> Value {
+    let Invitation { key, via, from, label, replaces, invited, lifetime, relay, is_team, .. } = invitation;
+    let mut object =
+        json!({"id": key.id, "via": via, "from": from, "label": label, "replaces": replaces, "invited": invited});
+    if let Some(relay) = relay {
+        object["relay"] = json!(relay);
+    }
+    if *is_team {
+        object["team"] = true.into();
+    }
+    if let Some(obstacle) = &invitation.obstacle {
+        object["obstacle"] = json!(obstacle);
+        object["obstacle_code"] = json!(invitation.obstacle_code);
+    }
+    with_lifetime(object, *lifetime)
+}
+
+fn with_lifetime(mut object: Value, lifetime: Option<Lifetime>) -> Value {
+    if let Some(lifetime) = lifetime {
+        object["lifetime"] = json!(lifetime);
+    }
+    object
+}
+
+/// What users type for the other author of a conversation.
+fn partner_name(conversation: &RoomName) -> &str {
+    conversation.label()
+}
+
+/// The name of a contact, without the digits that tell it from a namesake.
+pub fn nick(contact: &Contact) -> &str {
+    let label = contact.room.label();
+    label.strip_suffix(&format!("-{}", contact.author.short())).unwrap_or(label)
+}
+
+/// Whether the name alone stands for this contact: its alias is `dm/ana`, and not `dm/ana-KEY`.
+pub(crate) fn has_plain_name(contact: &Contact) -> bool {
+    nick(contact) == contact.room.label()
+}
+
+/// Says that a contact's key is retired, and which keys are offered.
+pub fn retired(contact: &Contact, offered: &[AuthorId]) -> String {
+    let keys = list(offered.iter().map(AuthorId::short));
+    let offer = match offered {
+        [_] => format!("The new key is said to be {keys}, but a thief could say so, too: ask them in person"),
+        _ => format!("The keys {keys} each claim to be the new one, so one may be a thief's: ask them in person"),
+    };
+    format!("{} has replaced their key, and the old one gets no more messages. {offer}", who(contact))
+}
+
+fn rebind_hint(prefix: &str, name: &str, key: &str) -> String {
+    format!(". If {name} has told you of a new key, `{prefix}rebind {name} {key}` uses it")
+}
+
+fn who(contact: &Contact) -> String {
+    let key = contact.author.short();
+    if contact.room.as_str().ends_with(&key) { contact.room.to_string() } else { format!("{} ({key})", contact.room) }
+}
+
+fn named(author: AuthorId, nick: Option<&String>) -> String {
+    let key = author.short();
+    match nick {
+        Some(nick) if *nick != key => format!("{} ({key})", name(nick)),
+        _ => key,
+    }
+}
+
+/// Names a member, with the number of their messages.
+pub fn member(member: &Member) -> String {
+    member_in(member, Wording::Plain)
+}
+
+fn member_in(member: &Member, wording: Wording) -> String {
+    format!("{} [{}]", named(member.author, Some(&member.nick)), wording.messages(member.messages))
+}
+
+pub fn person(person: &Person) -> String {
+    named(person.author, person.nick.as_ref())
+}
+
+/// Says in few words who has moved on without whom.
+pub(crate) fn moved_on_briefly(moved: &Move) -> String {
+    let brief =
+        |person: &Person| person.nick.as_ref().map_or_else(|| person.author.short(), |nick| name(nick).to_string());
+    let names = |people: &[Person]| (!people.is_empty()).then(|| list(people.iter().map(brief)));
+    let what = match (moved.is_rival, names(&moved.left_out)) {
+        (false, None) => "moved to a new room".to_owned(),
+        (false, Some(removed)) => format!("removed {removed} and made a new room"),
+        (true, None) => "made another new room".to_owned(),
+        (true, Some(removed)) => format!("made another new room without {removed}"),
+    };
+    let with = names(&moved.kept).map(|kept| format!(", with {kept}")).unwrap_or_default();
+    format!("{} {what}{with}", brief(&moved.by))
+}
+
+/// Says who has moved on, and who reads what the user writes.
+pub fn moved_on(moved: &Move) -> String {
+    let by = person(&moved.by);
+    let room = &moved.room;
+    let removed = list(moved.left_out.iter().map(person));
+    let via = relay_clause(moved.relay.as_deref());
+    if !moved.is_rival {
+        if moved.left_out.is_empty() {
+            return format!("{by} moved {room} to a new room{via}");
+        }
+        return format!(
+            "{by} removed {removed} by moving {room} to a new room{via}. {removed} can still read the old one"
+        );
+    }
+    let without = if moved.left_out.is_empty() { via } else { format!(" without {removed}{via}") };
+    // From here on, there are two rival successors. `kept` are those whom the user's room has removed, and the other has not.
+    let is_by_removed_member = moved.kept.contains(&moved.by);
+    if is_by_removed_member {
+        return format!("{by}, who was removed from {room}, has made another new room{without}, and reads all of that");
+    }
+    let advice = if moved.is_earlier {
+        "Theirs is older, so everybody should go there"
+    } else {
+        "This one is older, so everybody should come here"
+    };
+    let kept = (!moved.kept.is_empty()).then(|| format!(". Theirs still has {}", list(moved.kept.iter().map(person))));
+    format!(
+        "the members of {room} are split: {by} has made another new room{without}. {advice}, and then repeat any \
+         removal that is missing{}",
+        kept.unwrap_or_default()
+    )
+}
+
+fn lifetime_clause(lifetime: Option<Lifetime>, wording: Wording) -> String {
+    let Some(time) = lifetime else { return String::new() };
+    wording.pick(format!(" (messages disappear after {time})"), format!(", which keeps lines for {time}"))
+}
+
+fn relay_clause(relay: Option<&str>) -> String {
+    relay.map(|relay| format!(", through the relay {relay}, which sees your IP address")).unwrap_or_default()
+}
+
+/// Says what can be done about a move.
+pub fn after_move(moved: &Move, prefix: &str) -> String {
+    let dismiss = if prefix == CHAT_PREFIX { "/dismiss".to_owned() } else { format!("{prefix}dismiss {}", moved.room) };
+    match moved.invitation {
+        Some(key) => {
+            format!("`{prefix}accept {}` joins the new room, and `{dismiss}` stays in this one", key.id.short())
+        }
+        None => format!(
+            "if you are invited, `{prefix}accept {}` joins the new room; `{dismiss}` stays in this one",
+            moved.room
+        ),
+    }
+}
+
+fn list(names: impl ExactSizeIterator<Item = String>) -> String {
+    let more = names.len().saturating_sub(MAX_NAMED);
+    let mut names: Vec<String> = names.take(MAX_NAMED).collect();
+    if more > 0 {
+        names.push(format!("{more} more"));
+    }
+    if names.is_empty() { "nobody".to_owned() } else { names.join(", ") }
+}
+
+pub fn trust(trust: Trust) -> &'static str {
+    match trust {
+        Trust::Verified => "verified",
+        Trust::Mismatch => "FAILED verification",
+        _ => "not verified",
+    }
+}
+
+fn row(contact: &Contact) -> String {
+    let standing = match contact.standing {
+        Standing::Request => "request",
+        Standing::Blocked => "blocked",
+        _ => "accepted",
+    };
+    format!("{}: {standing}, {}", who(contact), trust(contact.trust))
+}
+
+fn namesakes(contact: &Contact) -> String {
+    if contact.namesakes.is_empty() {
+        return String::new();
+    }
+    format!("; another key goes by the same name: {}", list(contact.namesakes.iter().map(AuthorId::short)))
+}
+
+/// Returns what an invitation is to. Not yet escaped.
+pub fn destination(invitation: &Invitation) -> &str {
+    if is_to_group(invitation) { "a group message" } else { invitation.label.as_str() }
+}
+
+fn invited(invitation: &Invitation, wording: Wording) -> String {
+    let from = person(&invitation.from);
+    let with = list(invitation.invited.iter().map(person));
+    let via = relay_clause(invitation.relay.as_deref());
+    let what = match &invitation.replaces {
+        Some(old) if invitation.invited.is_empty() => format!("{from} invites you to a new room in place of {old}"),
+        Some(old) => format!("{from} moves {old} to a new room, and invites only {with}"),
+        None if is_to_group(invitation) => format!("{from} invites you to a group message"),
+        None if invitation.is_team => format!("{from} invites you to the team {}", invitation.label),
+        None => {
+            let keeps = lifetime_clause(invitation.lifetime, wording);
+            format!("{from} invites you to the private room {}{keeps}", invitation.label)
+        }
+    };
+    match &invitation.obstacle {
+        Some(obstacle) => format!("{what} (not accepted automatically, because {obstacle})"),
+        None => what + &via,
+    }
+}

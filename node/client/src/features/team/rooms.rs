@@ -1,0 +1,197 @@
+//! What a chat knows of the rooms of the user's teams, so that it can judge a typed line without asking the node.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use distchat_node::{PrivateTeamRoom, RoomName, Team, TeamStanding};
+
+use super::lookup::{self, Clash};
+use super::titles::Titles;
+use crate::base::escape::visible;
+use crate::features::team::unlisted::{is_group_name, may_be_private};
+use crate::rpc::Client;
+
+/// With one of these, a notice begins to quote a user's text, or names its sender.
+const QUOTATION_STARTS: [char; 3] = ['"', '“', '<'];
+/// The commands that notices suggest with a room, but without backticks.
+const BARE_COMMANDS: [&str; 2] = ["/join", "/restart"];
+
+/// The rooms of all teams of a profile.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct TeamRooms {
+    pub titles: Titles,
+    /// Also those that the user has closed or left.
+    names: Vec<RoomName>,
+    /// The teams in which the user cannot act, for example because they were removed.
+    read_only_teams: Vec<String>,
+    /// The rooms that a whole team has, also a team in which the user cannot act.
+    listed: BTreeSet<RoomName>,
+    private: BTreeMap<RoomName, PrivateName>,
+    clashes: BTreeMap<RoomName, Clash>,
+    /// Whether the node is of a release that has private rooms in a team.
+    can_create_private: bool,
+}
+
+/// What stands in for the local name of a private room or a group message, which ends in digits.
+#[derive(Clone, Debug, PartialEq, Eq)]
+enum PrivateName {
+    /// The name that a person types.
+    Room { typed: RoomName },
+    /// `dm/Bo, Cy`, like the name of a direct message.
+    Group { shown: String },
+}
+
+impl PrivateName {
+    fn new(team: &Team, private: &PrivateTeamRoom) -> Self {
+        let title = team.titles.get(&private.room).unwrap_or(&private.label);
+        if private.is_group {
+            return Self::Group { shown: format!("dm/{title}") };
+        }
+        Self::Room { typed: lookup::name_to_type(team, private) }
+    }
+}
+
+impl TeamRooms {
+    /// Returns `None` if the node cannot tell.
+    pub async fn read(node: &Client) -> Option<Self> {
+        let teams = node.teams().await.ok()?;
+        let titles = Titles::new(teams.iter().flat_map(|team| &team.titles));
+        let mut names = Vec::new();
+        let mut read_only_teams = Vec::new();
+        let mut listed = BTreeSet::new();
+        let mut private = BTreeMap::new();
+        let mut clashes = BTreeMap::new();
+        for team in teams {
+            for room in &team.rooms {
+                if let Some(clash) = Clash::of(&team, room) {
+                    clashes.insert(room.clone(), clash);
+                }
+            }
+            listed.extend(team.rooms.iter().cloned());
+            for room in &team.private_rooms {
+                private.insert(room.room.clone(), PrivateName::new(&team, room));
+            }
+            if team.standing == TeamStanding::Member {
+                names.extend(team.rooms);
+            } else {
+                read_only_teams.push(team.name);
+            }
+        }
+        let can_create_private = node.capabilities().private_team_rooms;
+        Some(Self { titles, names, read_only_teams, listed, private, clashes, can_create_private })
+    }
+
+    pub fn clash(&self, open_room: &RoomName) -> Option<&Clash> {
+        self.clashes.get(open_room)
+    }
+
+    pub(crate) fn can_create_private(&self) -> bool {
+        self.can_create_private
+    }
+
+    /// Whether a room is known to be a team's private room. A group message is none.
+    pub fn is_private(&self, room: &RoomName) -> bool {
+        matches!(self.private.get(room), Some(PrivateName::Room { .. }))
+    }
+
+    pub fn is_group(&self, room: &RoomName) -> bool {
+        matches!(self.private.get(room), Some(PrivateName::Group { .. }))
+    }
+
+    /// Whether a room is a private one or a group message, or looks like one that has arrived since the teams were read.
+    pub fn is_unlisted(&self, room: &RoomName) -> bool {
+        may_be_private(room) && !self.listed.contains(room)
+    }
+
+    /// Returns what a chat calls a room. Not yet escaped.
+    pub fn shown<'a>(&'a self, room: &'a RoomName) -> &'a str {
+        match self.private.get(room) {
+            Some(PrivateName::Group { shown }) => shown.as_str(),
+            None if self.is_unlisted(room) => without_digits(room),
+            _ => self.titles.shown(room),
+        }
+    }
+
+    /// Like [`Titles::with_name`], but a private room's title stands alone.
+    pub fn with_name(&self, room: &RoomName) -> String {
+        if self.is_unlisted(room) { self.shown(room).to_owned() } else { self.titles.with_name(room) }
+    }
+
+    /// Returns the name to type for a room. A group message has none: it is opened by naming its people.
+    pub fn typed<'a>(&'a self, room: &'a RoomName) -> Option<&'a str> {
+        match self.private.get(room) {
+            Some(PrivateName::Room { typed }) => Some(typed.as_str()),
+            Some(PrivateName::Group { .. }) => None,
+            None => Some(room.as_str()),
+        }
+    }
+
+    /// Words a notice for a person: a private room goes by its title, and in a command by the name to type.
+    /// From the first quotation on, the text stays as it is.
+    pub fn with_titles(&self, text: &str) -> String {
+        let (own_words, quoted) = text.split_at(text.find(QUOTATION_STARTS).unwrap_or(text.len()));
+        let mut parts = Vec::new();
+        for (index, part) in own_words.split('`').enumerate() {
+            let is_command = index % 2 == 1;
+            parts.push(self.replace_names(part, is_command));
+        }
+        parts.join("`") + quoted
+    }
+
+    fn replace_names(&self, text: &str, is_command: bool) -> String {
+        let mut replaced = String::new();
+        let mut rest = text;
+        while let Some((start, room)) = self.first_private_in(rest) {
+            let (before, from_name) = rest.split_at(start);
+            let is_typed = is_command || BARE_COMMANDS.iter().any(|command| before.trim_end().ends_with(*command));
+            let name = if is_typed { self.typed(room).unwrap_or(room.as_str()) } else { self.shown(room) };
+            replaced.push_str(before);
+            replaced.push_str(&visible(name));
+            rest = from_name.strip_prefix(room.as_str()).unwrap_or_default();
+        }
+        replaced + rest
+    }
+
+    /// Finds the first local name of a private room in a text, and where it starts.
+    fn first_private_in(&self, text: &str) -> Option<(usize, &RoomName)> {
+        // In this order, a name comes before a shorter one with which it begins.
+        let found = self.private.keys().rev().filter_map(|room| Some((text.find(room.as_str())?, room)));
+        found.min_by_key(|(start, _)| *start)
+    }
+
+    /// The rooms of the teams in which the user can act.
+    pub(crate) fn names(&self) -> &[RoomName] {
+        &self.names
+    }
+
+    pub(crate) fn is_read_only(&self, team: &str) -> bool {
+        self.read_only_teams.iter().any(|name| name == team)
+    }
+}
+
+/// Returns what a private room or a group message is called until its title is known.
+fn without_digits(room: &RoomName) -> &str {
+    let name = room.as_str();
+    let short_name = name.rsplit_once('-').map_or(name, |(start, _)| start);
+    if is_group_name(room) { "a group message" } else { short_name }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn notice_loses_digits_but_a_quoted_text_keeps_them() {
+        let room = RoomName::parse_local("acme/deal-3fa9c1").unwrap();
+        let typed = RoomName::parse_local("acme/big-deal").unwrap();
+        let titles = Titles::new([(&room, &"Big Deal".to_owned())]);
+        let private = BTreeMap::from([(room, PrivateName::Room { typed })]);
+        let teams = TeamRooms { titles, private, ..TeamRooms::default() };
+        for (notice, expected) in [
+            ("acme/deal-3fa9c1: `invite acme/deal-3fa9c1 WHO`", "acme/Big Deal: `invite acme/big-deal WHO`"),
+            ("/join acme/deal-3fa9c1 opens it", "/join acme/big-deal opens it"),
+            ("pinned: <bo> use acme/deal-3fa9c1", "pinned: <bo> use acme/deal-3fa9c1"),
+        ] {
+            assert_eq!(teams.with_titles(notice), expected);
+        }
+    }
+}

@@ -1,0 +1,24 @@
+//! The question before a doubtful `/share`.
+
+use super::{Question, audience};
+use crate::base::enumeration::join_first;
+use crate::features::files::FileAction;
+use crate::features::files::plan::{SharePlan, Warnings};
+use crate::model::command::Command;
+use crate::rpc::{Problem, Room};
+
+/// How many members of the room are read, and how many are named.
+const READ_MEMBERS: usize = 1_000;
+const NAMED_MEMBERS: usize = 5;
+
+pub(crate) async fn before(plan: SharePlan, warnings: &Warnings, room: &Room) -> Result<Question, Problem> {
+    let others = room.members(READ_MEMBERS).await?.into_iter().filter(|member| !member.own);
+    let readers = audience(room.name());
+    let member_names = join_first(others.map(|member| member.nick).collect(), NAMED_MEMBERS);
+    let text = format!("{}\n\nIt goes to {readers}.\nOthers there so far: {member_names}", warnings.lines.join("\n"));
+    let mut question = Question::new("share", text).about(room.name());
+    for (label, choice) in plan.choices(warnings) {
+        question = question.answer(label, Command::File(FileAction::Send(choice)));
+    }
+    Ok(question)
+}
