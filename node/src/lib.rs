@@ -191,4 +191,7 @@ pub use node::{
     inspect,
 };
 pub use room::{ExportPage, MAX_BATCH, MAX_CARRY_PAGE, Room};
+// For the program's own crates. It is no part of the library's interface.
+#[doc(hidden)]
+pub use util::durable;
 pub use util::restart;

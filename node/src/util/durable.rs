@@ -1,16 +1,16 @@
-//! Durable file operations: syncing directories, and writing small files completely or not at all.
+//! Durable file operations: syncing directories, and replacing files completely or not at all.
 
 use std::{
     fs::{self, File, OpenOptions},
     io::{self, ErrorKind, Write},
-    path::Path,
+    path::{Path, PathBuf},
 };
 
 use super::private;
 
 /// Makes the names of the files in a directory durable (fsync). Some file systems cannot do that; they are used all the
 /// same, because refusing them would help nobody.
-pub(crate) fn sync_dir(dir: &Path) -> io::Result<()> {
+pub fn sync_dir(dir: &Path) -> io::Result<()> {
     // Elsewhere, a directory cannot be opened like a file.
     if !cfg!(unix) {
         return Ok(());
@@ -24,22 +24,98 @@ pub(crate) fn sync_dir(dir: &Path) -> io::Result<()> {
     }
 }
 
-/// Writes a file atomically and durably, for its owner only, in place of any file with that name. After a crash there
-/// is either the old file or the new one.
-pub(crate) fn write(path: &Path, bytes: &[u8]) -> io::Result<()> {
-    let mut temporary = path.as_os_str().to_owned();
-    temporary.push(".tmp");
-    let temporary = Path::new(&temporary);
-    remove(temporary)?;
-    let mut file = private::open(OpenOptions::new().write(true).create_new(true), temporary)?;
-    file.write_all(bytes)?;
-    file.sync_all()?;
-    drop(file);
-    fs::rename(temporary, path)?;
-    match path.parent() {
-        Some(directory) => sync_dir(directory),
-        None => Ok(()),
+/// Makes the name of a file durable. It is no error if its directory can be written to but not opened, as a drop box
+/// can: the file is there all the same.
+pub fn sync_name(path: &Path) -> io::Result<()> {
+    let dir = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    match sync_dir(dir) {
+        Err(error) if error.kind() == ErrorKind::PermissionDenied => {
+            tracing::debug!(dir = %dir.display(), %error, "a directory cannot be synced");
+            Ok(())
+        }
+        synced => synced,
     }
+}
+
+/// Who can read a new file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Readers {
+    /// Only its owner.
+    Owner,
+    /// Whoever can read other new files there.
+    Usual,
+}
+
+/// A new file that is to take the place of any other with its name. After a crash, there is either the old file or the
+/// whole new one. If this is dropped unfinished, the old file stays and the draft is removed.
+#[derive(Debug)]
+pub struct Replacement {
+    /// Declared before `draft`, so that it is closed before the draft is removed.
+    file: File,
+    draft: Draft,
+    path: PathBuf,
+}
+
+/// The temporary name of a file.
+#[derive(Debug)]
+struct Draft {
+    path: PathBuf,
+    is_renamed: bool,
+}
+
+impl Drop for Draft {
+    fn drop(&mut self) {
+        if !self.is_renamed {
+            // A draft that stays is removed by the next attempt.
+            let _ = fs::remove_file(&self.path);
+        }
+    }
+}
+
+impl Replacement {
+    /// Creates the draft, in place of what a crash has left. It must be in the directory of `path`, and have no other
+    /// writer.
+    pub fn begin(path: &Path, draft: PathBuf, readers: Readers) -> io::Result<Self> {
+        // A file that exists would keep its permissions.
+        remove(&draft)?;
+        let mut options = OpenOptions::new();
+        options.write(true).create_new(true);
+        let file = match readers {
+            Readers::Owner => private::open(&mut options, &draft)?,
+            Readers::Usual => options.open(&draft)?,
+        };
+        Ok(Self { file, draft: Draft { path: draft, is_renamed: false }, path: path.to_owned() })
+    }
+
+    /// Returns the draft, to write to.
+    pub fn file(&self) -> &File {
+        &self.file
+    }
+
+    /// Puts the file in its place. When this returns, its content and its name are on disk.
+    pub fn finish(self) -> io::Result<()> {
+        let Self { file, mut draft, path } = self;
+        let synced = file.sync_all();
+        drop(file);
+        synced?;
+        fs::rename(&draft.path, &path)?;
+        draft.is_renamed = true;
+        sync_name(&path)
+    }
+}
+
+/// Returns a path with a suffix after its file name.
+pub fn suffixed(path: &Path, suffix: &str) -> PathBuf {
+    let mut longer = path.as_os_str().to_owned();
+    longer.push(suffix);
+    longer.into()
+}
+
+/// Replaces a file that has one writer at a time, for its owner only.
+pub fn write(path: &Path, bytes: &[u8]) -> io::Result<()> {
+    let replacement = Replacement::begin(path, suffixed(path, ".tmp"), Readers::Owner)?;
+    replacement.file().write_all(bytes)?;
+    replacement.finish()
 }
 
 /// Removes a file, if it exists.
@@ -69,6 +145,18 @@ mod tests {
         remove(&path).unwrap();
         remove(&path).unwrap();
         write(&temp.path().join("not").join("there"), b"").unwrap_err();
+    }
+
+    #[test]
+    fn unfinished_replacement_leaves_only_the_old_file() {
+        let temp = tempfile::tempdir().unwrap();
+        let path = temp.path().join("file");
+        write(&path, b"old").unwrap();
+        let replacement = Replacement::begin(&path, temp.path().join("draft"), Readers::Usual).unwrap();
+        replacement.file().write_all(b"half").unwrap();
+        drop(replacement);
+        assert_eq!(fs::read_to_string(&path).unwrap(), "old");
+        assert_eq!(fs::read_dir(temp.path()).unwrap().count(), 1);
     }
 
     /// `/proc` returns the same error as some file systems on which users keep files.

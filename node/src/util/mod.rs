@@ -1,7 +1,7 @@
 //! Small tools that know nothing of chat.
 
 pub(crate) mod backoff;
-pub(crate) mod durable;
+pub mod durable;
 pub(crate) mod poller;
 pub(crate) mod private;
 pub mod restart;

@@ -9,6 +9,7 @@ use std::sync::Mutex;
 use distchat_client::base::system::owner_only;
 use distchat_client::features::files::blocking;
 use distchat_client::rpc::Problem;
+use distchat_node::durable;
 use distchat_node::{AuthorId, GuestId, RoomName};
 use serde::{Deserialize, Serialize};
 
@@ -142,12 +143,8 @@ fn read(path: &Path) -> std::io::Result<Option<Content>> {
 }
 
 fn write(path: &Path, content: &Content) -> std::io::Result<()> {
-    let mut file = tempfile::NamedTempFile::new_in(path.parent().unwrap_or(path))?;
     let json = serde_json::to_vec(content)?;
-    file.write_all(&json)?;
-    file.as_file().sync_all()?;
-    file.persist(path)?;
-    Ok(())
+    durable::write(path, &json)
 }
 
 fn unusable(path: &Path) -> impl FnOnce(std::io::Error) -> Problem + '_ {

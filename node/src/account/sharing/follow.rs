@@ -46,7 +46,7 @@ pub(super) fn all(step: &mut Step<'_>, wanted: &FieldChanges<'_>, ledger: &Ledge
 }
 
 /// Whether this is the full name of a private room outside of teams.
-fn is_private(name: &RoomName) -> bool {
+fn is_private_room_secret(name: &RoomName) -> bool {
     name.is_secret() && name.label() != CONVERSATION && name.team_id().is_none()
 }
 
@@ -66,7 +66,7 @@ fn next_move(rooms: &Rooms, wanted: &FieldChanges<'_>) -> Option<(Topic, SecretN
         if let Field::Replaced(old) = field
             && let Some(Value::Name(successor)) = value
             && rooms.get(*old).is_some_and(RoomEntry::is_current)
-            && is_private(successor.expose())
+            && is_private_room_secret(successor.expose())
         {
             return Some((*old, SecretName::from(successor.expose().clone())));
         }
@@ -104,7 +104,7 @@ fn replace(rooms: &mut Rooms, old: Topic, successor: SecretName, ledger: &Ledger
 fn add(step: &mut Step<'_>, field: &Field, value: Option<&Value>, ledger: &Ledger) -> Option<()> {
     let rooms = &mut step.account.rooms;
     let (entry, default_alias) = match (field, value?) {
-        (Field::Room(_), Value::Name(name)) if is_private(name.expose()) => {
+        (Field::Room(_), Value::Name(name)) if is_private_room_secret(name.expose()) => {
             let entry = RoomEntry::new(name.expose().clone().into(), Membership::Left, None);
             (entry, name.expose().to_string())
         }

@@ -1,9 +1,8 @@
 //! `distchat export`: writes a room to a file, which is called a *bundle*.
 
 use std::fs::File;
-use std::io::{BufWriter, ErrorKind, IsTerminal, Write};
+use std::io::{BufWriter, IsTerminal, Write};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 
 use clap::Args;
 use distchat_client::base::stdio::output::OutputClosed;
@@ -17,6 +16,7 @@ use distchat_client::rpc::Room;
 use distchat_client::rpc::exit::Failure;
 use distchat_node::RoomName;
 use distchat_node::bundle::Writer;
+use distchat_node::durable::{self, Readers, Replacement};
 
 use super::Context;
 use super::progress::ProgressDisplay;
@@ -35,54 +35,11 @@ pub(crate) struct Export {
     output: Option<PathBuf>,
 }
 
-/// The temporary file beside the final one, to which the bundle is written.
-struct PartFile {
-    file: Arc<File>,
-    final_path: PathBuf,
-    part: PathBuf,
-}
-
-impl PartFile {
-    fn create(path: PathBuf, is_private: bool) -> std::io::Result<Self> {
-        let mut part = path.as_os_str().to_owned();
-        part.push(".part");
-        let part = PathBuf::from(part);
-        let mut options = File::options();
-        options.write(true).create(true).truncate(true);
-        if is_private {
-            #[cfg(unix)]
-            std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-            // A file that exists would keep its permissions. If it cannot be removed, creating the new one fails.
-            let _ = std::fs::remove_file(&part);
-            options.create_new(true);
-        }
-        Ok(Self { file: Arc::new(options.open(&part)?), final_path: path, part })
-    }
-
-    /// Moves the file into place once it is on disk. When this returns, its name is on disk as well.
-    fn finish(self) -> std::io::Result<()> {
-        self.file.sync_all()?;
-        drop(self.file);
-        std::fs::rename(self.part, &self.final_path)?;
-        sync_name(&self.final_path)
-    }
-}
-
-/// Makes the name of a file durable. It is no error if the file system cannot do that, or if the directory can be
-/// written to but not opened: the file is there all the same.
-pub(super) fn sync_name(path: &Path) -> std::io::Result<()> {
-    if !cfg!(unix) {
-        return Ok(());
-    }
-    let directory = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    let impossible = [ErrorKind::InvalidInput, ErrorKind::Unsupported, ErrorKind::PermissionDenied];
-    match File::open(directory).and_then(|directory| directory.sync_all()) {
-        Err(error) if impossible.contains(&error.kind()) => {
-            tracing::debug!(directory = %directory.display(), %error, "a directory cannot be synced");
-            Ok(())
-        }
-        synced => synced,
-    }
+/// Begins the file for a bundle, and returns it with a handle for the writer.
+fn create_file(path: &Path, readers: Readers) -> std::io::Result<(Replacement, File)> {
+    let replacement = Replacement::begin(path, durable::suffixed(path, ".part"), readers)?;
+    let handle = replacement.file().try_clone()?;
+    Ok((replacement, handle))
 }
 
 impl Export {
@@ -110,9 +67,11 @@ impl Export {
         if let Some(notice) = gaps::notice(&open_gaps) {
             context.notice(notice).await?;
         }
-        let part = self.blocking(move || path.map(|path| PartFile::create(path, is_private)).transpose()).await?;
-        let to: Box<dyn Write + Send> = match &part {
-            Some(part) => Box::new(Arc::clone(&part.file)),
+        let readers = if is_private { Readers::Owner } else { Readers::Usual };
+        let file = self.blocking(move || path.map(|path| create_file(&path, readers)).transpose()).await?;
+        let (replacement, handle) = file.unzip();
+        let to: Box<dyn Write + Send> = match handle {
+            Some(handle) => Box::new(handle),
             None => Box::new(std::io::stdout()),
         };
         let mut messages = self.write(&room, full_name, to).await?;
@@ -120,8 +79,8 @@ impl Export {
             // Scripts get the number of all exported messages, and people the count that they know from other commands.
             messages = counts::in_room(&context.client, &self.target).await.unwrap_or(messages);
         }
-        if let Some(part) = part {
-            self.blocking(move || part.finish()).await?;
+        if let Some(replacement) = replacement {
+            self.blocking(move || replacement.finish()).await?;
         }
 
         // A report in JSON goes to stdout, so it is left out if the bundle is there.

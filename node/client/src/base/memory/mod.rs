@@ -13,6 +13,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
+use distchat_node::durable;
 use distchat_node::{Key, RoomName};
 use serde::{Deserialize, Serialize};
 
@@ -145,19 +146,7 @@ impl Memory {
         };
         let mut bytes = Vec::new();
         ciborium::into_writer(&memory, &mut bytes).map_err(|error| std::io::Error::other(error.to_string()))?;
-
-        let temporary = directory.join(format!("{FILE}.tmp"));
-        let written = create_private(&temporary).and_then(|mut file| {
-            file.write_all(&bytes)?;
-            file.sync_all()?;
-            std::fs::rename(&temporary, directory.join(FILE))
-        });
-        if written.is_err() {
-            // An incomplete file is useless, and takes space on a disk that may be full. If it stays, the next
-            // attempt overwrites it.
-            let _ = std::fs::remove_file(&temporary);
-        }
-        written
+        durable::write(&directory.join(FILE), &bytes)
     }
 
     /// Returns what the file has now, with the changes that this chat has made since `before`.

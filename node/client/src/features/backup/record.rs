@@ -5,10 +5,9 @@ use std::fs;
 use std::io::{self, Write};
 use std::path::Path;
 
+use distchat_node::durable;
 use distchat_node::{AuthorId, inspect};
 use serde::{Deserialize, Serialize};
-
-use crate::base::system::owner_only;
 
 /// The record's name in the profile.
 pub const FILE: &str = "backed-up.json";
@@ -42,9 +41,7 @@ impl BackupRecord {
 
     fn write(&self, path: &Path) -> io::Result<()> {
         let json = serde_json::to_vec(self)?;
-        let mut file = owner_only::file().write(true).truncate(true).open(path)?;
-        file.write_all(&json)?;
-        file.sync_all()
+        durable::write(path, &json)
     }
 
     pub fn covers(&self, author: AuthorId, team: &str) -> bool {

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use bao_tree::blake3::Hasher;
 use distchat_node::SharedFile;
+use distchat_node::durable;
 use futures::TryFutureExt;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
@@ -121,10 +122,7 @@ impl SaveTarget {
             _ => move_to(self.path().to_owned())?,
         };
         // The file is there by now, and not every folder can be opened or synced.
-        #[cfg(unix)]
-        if let Some(folder) = path.parent()
-            && let Err(error) = File::open(folder).and_then(|folder| folder.sync_all())
-        {
+        if let Err(error) = durable::sync_name(&path) {
             tracing::info!(path = %path.display(), %error, "the name of a saved file is not synced");
         }
         Ok(SavedFile { path: Some(path), existed, left_out })

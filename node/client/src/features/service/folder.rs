@@ -8,6 +8,7 @@ use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
+use distchat_node::durable::{self, Readers, Replacement};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -228,11 +229,12 @@ pub(super) fn is_held(path: &Path) -> bool {
 
 /// Writes a file whole or not at all.
 pub(super) fn replace(path: &Path, text: &str) -> Result<(), Problem> {
+    // Several processes may write the same file.
+    let draft = durable::suffixed(path, &format!(".{}.tmp", std::process::id()));
     let write = || {
-        let mut file = tempfile::NamedTempFile::new_in(path.parent().unwrap_or(path))?;
-        file.write_all(text.as_bytes())?;
-        file.as_file().sync_all()?;
-        Ok(file.persist(path).map(drop)?)
+        let replacement = Replacement::begin(path, draft, Readers::Owner)?;
+        replacement.file().write_all(text.as_bytes())?;
+        replacement.finish()
     };
     write().map_err(unusable(path))
 }

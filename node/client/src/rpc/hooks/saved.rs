@@ -1,17 +1,17 @@
 //! The hooks in the profile's `hooks.json`.
 
-use std::fs::{self, File};
+use std::fs::{self};
 use std::io::{self, ErrorKind, Write};
 use std::net::SocketAddr;
 use std::path::Path;
 
+use distchat_node::durable;
 use distchat_node::{BotName, Node, Room, RoomId, RoomName, Topic};
 use serde::{Deserialize, Serialize};
 use tokio::task::spawn_blocking;
 
 use super::error::HookError;
 use crate::base::http::credential::Credential;
-use crate::base::system::owner_only;
 
 const FILE: &str = "hooks.json";
 
@@ -88,17 +88,8 @@ impl Saved {
     }
 
     fn write(&self, profile: &Path) -> io::Result<()> {
-        let temporary = profile.join(FILE).with_extension("tmp");
-        let mut file = owner_only::file().write(true).truncate(true).open(&temporary)?;
         let json = serde_json::to_vec(self)?;
-        file.write_all(&json)?;
-        file.sync_all()?;
-        fs::rename(temporary, profile.join(FILE))?;
-        // A removed hook must not come back after a power cut. Not every system can sync a directory.
-        if let Err(error) = File::open(profile).and_then(|directory| directory.sync_all()) {
-            tracing::debug!(%error, "the profile's directory cannot be synced");
-        }
-        Ok(())
+        durable::write(&profile.join(FILE), &json)
     }
 }
 

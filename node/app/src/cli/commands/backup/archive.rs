@@ -9,11 +9,11 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use data_encoding::HEXLOWER;
 use distchat_client::base::system::owner_only;
 use distchat_client::features::files::untar;
+use distchat_node::durable::sync_name;
 use ring::digest::{Context, SHA256};
 use serde::{Deserialize, Serialize};
 
 use crate::cli::commands::conversion::{BUNDLE_MARK, Conversion};
-use crate::cli::commands::export::sync_name;
 
 const FORMAT: u64 = 1;
 const LABEL: &str = "distchat-backup.json";

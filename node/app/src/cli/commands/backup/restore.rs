@@ -11,6 +11,7 @@ use distchat_client::features::backup::record::BackupRecord;
 use distchat_client::model::report::{BackupReport, Report};
 use distchat_client::rpc::exit::{DAMAGED, Failure, USAGE};
 use distchat_client::rpc::{HistoryProblem, Step};
+use distchat_node::durable::sync_name;
 use distchat_node::{AuthorId, Config, Node};
 use tokio::task::block_in_place;
 
@@ -18,7 +19,7 @@ use super::archive::{self, Label, UnpackError};
 use super::scratch::Scratch;
 use super::{BackupJob, FILES, KEY, blocking, interrupted};
 use crate::cli::commands::service::{NodelessContext, report};
-use crate::cli::commands::{devices::aside::SetAsideConsent, export::sync_name, progress::ProgressDisplay};
+use crate::cli::commands::{devices::aside::SetAsideConsent, progress::ProgressDisplay};
 
 /// The folders in the scratch folder: the profile, and the copy of it that is verified.
 const UNPACKED: &str = "profile";

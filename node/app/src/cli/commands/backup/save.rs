@@ -12,13 +12,14 @@ use distchat_client::features::devices::old_key::RETIRING_FILE;
 use distchat_client::features::files::secrets::check_no_profile;
 use distchat_client::model::report::{BackupReport, Report};
 use distchat_client::rpc::exit::{DAMAGED, Failure, NOTHING};
+use distchat_node::durable::sync_name;
 use distchat_node::inspect;
 use tokio::task::block_in_place;
 
 use super::archive::{BackupWriter, Label};
 use super::scratch::Scratch;
 use super::{BackupJob, FILES, HISTORY, KEY, blocking};
-use crate::cli::commands::{export::sync_name, progress::ProgressDisplay, service::NodelessContext};
+use crate::cli::commands::{progress::ProgressDisplay, service::NodelessContext};
 
 /// Save your whole profile to a file.
 ///

@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use distchat_client::features::service::Service;
 use distchat_client::model::question::{self, Question};
 use distchat_client::rpc::exit::Failure;
+use distchat_node::durable::sync_name;
 use tokio::task::block_in_place;
 
-use crate::cli::commands::export::sync_name;
 use crate::cli::commands::linking::free_path;
 use crate::cli::commands::service::{NodelessContext, call_service, handle, report};
 

@@ -4,13 +4,12 @@ use std::fs;
 use std::io::{self, ErrorKind, Write};
 use std::path::Path;
 
-use distchat_client::base::system::owner_only;
 use distchat_client::features::devices::old_key::RETIRING_FILE as FILE;
 use distchat_client::rpc::exit::Failure;
+use distchat_node::durable::{self, sync_name};
 use distchat_node::{Acquaintance, AuthorId, Person, RoomName, inspect};
 use serde::{Deserialize, Serialize};
 
-use crate::cli::commands::export::sync_name;
 use crate::cli::commands::linking::free_path;
 
 /// The remembered addresses. Without them, members on other networks would not hear of the retirement.
@@ -157,13 +156,7 @@ impl Retiring {
     }
 
     fn replace_file(&self, path: &Path) -> io::Result<()> {
-        let part = path.with_extension("part");
-        let mut file = owner_only::file().write(true).create(true).truncate(true).open(&part)?;
-        file.write_all(&serde_json::to_vec(self)?)?;
-        file.sync_all()?;
-        drop(file);
-
-        fs::rename(&part, path)?;
-        sync_name(path)
+        let json = serde_json::to_vec(self)?;
+        durable::write(path, &json)
     }
 }

@@ -3,14 +3,14 @@
 //! The invariant: the present profile is only ever renamed, and a linked one is deleted only at the user's request.
 
 use std::fs;
-use std::io::{self, ErrorKind, Write};
+use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
 use distchat_node::RoomName;
+use distchat_node::durable::{self, sync_name};
 use serde::{Deserialize, Serialize};
 
 use super::free_path;
-use crate::cli::commands::export::sync_name;
 
 /// No profile's name begins with a dot, so this cannot collide with the new profile beside it.
 const RECORD_FILE: &str = ".granted.json";
@@ -54,12 +54,8 @@ impl Staging {
     }
 
     pub(super) fn write_record(&self, record: &GrantRecord) -> io::Result<()> {
-        let path = self.data_dir.join(RECORD_FILE);
-        let mut file = tempfile::NamedTempFile::new_in(&self.data_dir)?;
-        file.write_all(&serde_json::to_vec(record)?)?;
-        file.as_file().sync_all()?;
-        file.persist(&path)?;
-        sync_name(&path)
+        let json = serde_json::to_vec(record)?;
+        durable::write(&self.data_dir.join(RECORD_FILE), &json)
     }
 
     /// The record goes first, so that a half-deleted profile never counts as linked.

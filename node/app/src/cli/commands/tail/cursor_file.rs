@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use distchat_client::rpc::exit::{Failure, IN_USE};
 use distchat_node::Cursor;
+use distchat_node::durable::{Readers, Replacement};
 
 /// A longer file is no cursor.
 const MAX_BYTES: u64 = 512 << 10;
@@ -67,12 +68,9 @@ impl CursorFile {
 }
 
 fn replace(path: &Path, cursor: &Cursor) -> io::Result<()> {
-    let part = beside(path, "part");
-    let mut file = File::create(&part)?;
-    file.write_all(format!("{cursor}\n").as_bytes())?;
-    file.sync_all()?;
-    drop(file);
-    fs::rename(&part, path)
+    let replacement = Replacement::begin(path, beside(path, "part"), Readers::Usual)?;
+    replacement.file().write_all(format!("{cursor}\n").as_bytes())?;
+    replacement.finish()
 }
 
 /// Returns `.FILE.EXTENSION`. The dot in front avoids the `FILE.lock` that a script may hold itself.

@@ -7,6 +7,7 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use distchat_client::rpc::exit::{Failure, IN_USE};
+use distchat_node::durable;
 use distchat_node::relay::{self, RelayError};
 use distchat_node::{Config, Multiaddr, RelayAddress};
 
@@ -99,7 +100,7 @@ impl HandRunRelay {
         system::delete_folder(target)?;
         fs::rename(unfinished, target).map_err(unusable(target))?;
         for parent in [unit::DATA_DIR, "/var/lib"].map(Path::new) {
-            system::sync_folder(parent).map_err(unusable(parent))?;
+            durable::sync_dir(parent).map_err(unusable(parent))?;
         }
         Ok(())
     }

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use distchat_client::rpc::exit::Failure;
-use tempfile::NamedTempFile;
+use distchat_node::durable::{self, Readers, Replacement};
 
 use crate::cli::commands::relay::no_systemd;
 
@@ -53,12 +53,10 @@ pub(super) fn run(tool: &str, arguments: &[&str]) -> Result<String, Failure> {
 pub(super) fn write(path: &Path, mut content: impl Read, mode: u32) -> io::Result<()> {
     let folder = path.parent().unwrap_or(path);
     fs::create_dir_all(folder)?;
-    let mut file = NamedTempFile::new_in(folder)?;
-    io::copy(&mut content, file.as_file_mut())?;
-    file.as_file().set_permissions(Permissions::from_mode(mode))?;
-    file.as_file().sync_all()?;
-    file.persist(path)?;
-    sync_folder(folder)
+    let replacement = Replacement::begin(path, durable::suffixed(path, ".tmp"), Readers::Owner)?;
+    io::copy(&mut content, &mut replacement.file())?;
+    replacement.file().set_permissions(Permissions::from_mode(mode))?;
+    replacement.finish()
 }
 
 pub(super) fn write_text(path: &Path, text: &str) -> Result<(), Failure> {
@@ -68,10 +66,6 @@ pub(super) fn write_text(path: &Path, text: &str) -> Result<(), Failure> {
 pub(super) fn copy(from: &Path, to: &Path, mode: u32) -> Result<(), Failure> {
     let content = File::open(from).map_err(unusable(from))?;
     write(to, content, mode).map_err(unusable(to))
-}
-
-pub(super) fn sync_folder(folder: &Path) -> io::Result<()> {
-    File::open(folder)?.sync_all()
 }
 
 pub(super) fn delete_folder(folder: &Path) -> Result<(), Failure> {
