@@ -5,6 +5,7 @@ use std::time::Duration;
 use crossterm::event::Event;
 use distchat_client::base::clock;
 use distchat_client::base::memory::{Memory, MemoryWriter};
+use distchat_client::base::room_kind::{RelayUse, RoomKind};
 use distchat_client::base::system::signals::Signals;
 use distchat_client::execute::outbox::{Finished, Outbox};
 use distchat_client::execute::session;
@@ -125,7 +126,6 @@ impl Chat {
         let now = Instant::now();
         let mut outbox = Outbox::new(node.clone(), Policy::CHAT);
         outbox.opens_rooms = true;
-        outbox.transfers.asks = true;
         outbox.transfers.download_dir.clone_from(&options.session.download_dir);
         Self {
             events: node.events().await,
@@ -277,7 +277,8 @@ impl Chat {
             requests.push(IoRequest::Nearby(room.name.clone()));
         }
         // In a public room, the chat stops asking once it knows that the node has no relays.
-        let may_have_relay = room.name.is_private() || room.relays.as_ref().is_none_or(|relays| !relays.is_empty());
+        let can_get_relay = matches!(RoomKind::of(&room.name).relay(), RelayUse::Own | RelayUse::Team);
+        let may_have_relay = can_get_relay || room.relays.as_ref().is_none_or(|relays| !relays.is_empty());
         if may_have_relay {
             requests.push(IoRequest::Relays(room.name.clone()));
         }

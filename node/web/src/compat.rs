@@ -5,7 +5,7 @@
 use distchat_client::execute::ExecutionContext;
 use distchat_client::execute::slash::{self, ParsedLine};
 use distchat_client::model::command::Command;
-use distchat_client::model::policy::Asking;
+use distchat_client::model::policy::Policy;
 use distchat_client::rpc::{Problem, operations};
 use distchat_node::{Delivery, Key, Page, Post, RoomName};
 use serde::{Deserialize, Serialize};
@@ -101,7 +101,8 @@ operations! {
 impl Caller {
     fn context_without_questions(&self, room: Option<RoomName>) -> ExecutionContext {
         let mut context = self.context(room);
-        context.policy.asking = Asking::Never;
+        let is_typed = false;
+        context.policy = Policy::lines(is_typed, context.policy.reader);
         context
     }
 }

@@ -49,6 +49,7 @@ mod show;
 
 use std::{collections::BTreeSet, net::IpAddr};
 
+use distchat_client::base::hints::Hints;
 use distchat_client::base::system::System;
 use distchat_client::features::homes::report;
 use distchat_client::rpc::running_node;
@@ -147,7 +148,7 @@ pub(crate) async fn examine(config: Config, node: Builder, progress: &mut (dyn F
         let who = report::who(peer);
         let room = &peer.room;
         let title = format!("{who} is held back from {room}: a stranger, and not on a home network of the room");
-        let remedy = report::remedy(peer, "distchat ");
+        let remedy = report::remedy(peer, Hints::Shell);
         findings.push(Finding::ok("held", title).cause(cause).fix(remedy).with_peer(&peer.address));
     }
     findings.extend(judge::permissions::untested(System::CURRENT));

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use distchat_client::base::hints::Hints;
 use distchat_client::execute::Outcome;
 use distchat_client::features::private::report::PrivateReport;
 use distchat_client::model::command::Command;
@@ -71,8 +72,7 @@ impl Destination {
     pub(super) fn note_moves(&mut self, report: &Report) {
         match report {
             Report::Private(private @ PrivateReport::MovedOn(moved)) => {
-                let command_prefix = "/";
-                let (_, warning) = private.text(command_prefix);
+                let (_, warning) = private.text(Hints::Slash);
                 if let Some(warning) = warning {
                     self.move_warnings.insert(moved.room.clone(), warning);
                 }

@@ -30,7 +30,7 @@ use distchat_client::features::files::deposit::{AwaitedDeposits, DepositNews};
 use distchat_client::features::handover;
 use distchat_client::features::team::rooms::TeamRooms;
 use distchat_client::model::command::Command;
-use distchat_client::model::policy::{Asking, Policy, WaitPolicy};
+use distchat_client::model::policy::Policy;
 use distchat_client::model::question::Question;
 use distchat_client::model::question::readers::PublicJoin;
 use distchat_client::model::report::Report;
@@ -163,10 +163,8 @@ impl Session {
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let input = LineInput::new(stdin, stay);
         let is_typed = input.is_typed();
-        let asking = if is_typed { Asking::InLines } else { Asking::Never };
-        let policy = Policy { asking, waiting: WaitPolicy::Briefly, reader: printer.reader() };
+        let policy = Policy::lines(is_typed, printer.reader());
         let mut outbox = Outbox::new(node.clone(), policy);
-        outbox.transfers.is_typed = is_typed;
         outbox.transfers.download_dir.clone_from(&options.download_dir);
         let is_person = is_typed && printer.is_text();
         let holds_requests = !options.requests && !is_person;
@@ -366,7 +364,7 @@ impl Session {
         let open_room = room.filter(|room| self.node.room(room).is_some());
         match open_room {
             Some(room) => self.outbox.post(self.input.line_number(), room, Post::text(text)),
-            None => self.report_failure(Problem::no_room()),
+            None => self.report_failure(Problem::no_room(self.outbox.policy().hints)),
         }
     }
 

@@ -12,6 +12,7 @@ pub mod markup;
 pub mod memory;
 pub mod names;
 pub mod plural;
+pub mod room_kind;
 pub mod stdio;
 pub mod system;
 pub mod units;

@@ -97,7 +97,7 @@ impl Outbox {
             commands: 0,
             command_runs: false,
             slow_post_runs: false,
-            transfers: Transfers::default(),
+            transfers: Transfers::new(policy),
         }
     }
 
@@ -186,7 +186,6 @@ impl Outbox {
         }
         if let Finished::Command { from, outcome } = &mut finished {
             if let Some(action) = outcome.transfer.take() {
-                self.transfers.takes_name = self.policy.is_person_in_chat();
                 self.transfers.start(&self.node, from.clone(), action);
             }
             if let Some(nick) = outcome.nick.take() {

@@ -19,6 +19,7 @@ use crate::features::files::get::SaveTarget;
 use crate::features::files::plan::SharePlan;
 use crate::features::files::report::FileReport;
 use crate::features::files::{FileAction, TransferProgress, blocking, downloads, find, share};
+use crate::model::policy::Policy;
 use crate::model::question;
 use crate::model::report::Report;
 use crate::rpc::{Client, Problem, Room};
@@ -48,16 +49,11 @@ pub struct Transfers {
     shared: VecDeque<(RoomName, SharedFile)>,
     /// `None` for the usual folder.
     pub download_dir: Option<PathBuf>,
-    /// Whether the user confirms a doubtful share. Otherwise they are only told.
-    pub asks: bool,
-    /// Whether a person types the commands, rather than a script.
-    pub is_typed: bool,
-    /// Whether a user without a name gets their login name with a share.
-    pub(crate) takes_name: bool,
+    policy: Policy,
 }
 
-impl Default for Transfers {
-    fn default() -> Self {
+impl Transfers {
+    pub(super) fn new(policy: Policy) -> Self {
         let (news_sender, news) = mpsc::channel(MAX_TRANSFERS);
         Self {
             running: FuturesUnordered::new(),
@@ -68,14 +64,10 @@ impl Default for Transfers {
             leaving: CancellationToken::new(),
             shared: VecDeque::new(),
             download_dir: None,
-            asks: false,
-            is_typed: false,
-            takes_name: false,
+            policy,
         }
     }
-}
 
-impl Transfers {
     pub fn is_empty(&self) -> bool {
         self.running.is_empty()
     }
@@ -170,7 +162,7 @@ impl Transfers {
         room: Option<RoomName>,
         action: &FileAction,
     ) -> Result<TransferJob, Problem> {
-        let room = room.ok_or_else(Problem::no_room)?;
+        let room = room.ok_or_else(|| Problem::no_room(self.policy.hints))?;
         if self.running.len() >= MAX_TRANSFERS && !matches!(action, FileAction::Cancel(_)) {
             let why = format!("{MAX_TRANSFERS} transfers run, which is the limit: /cancel stops them");
             return Err(Problem::new("too-many-transfers", why));
@@ -186,9 +178,7 @@ impl Transfers {
         }
         Ok(TransferJob {
             stop,
-            asks: self.asks,
-            is_typed: self.is_typed,
-            takes_name: self.takes_name,
+            policy: self.policy,
             room: Room::new(node.clone(), room),
             news: self.news_sender.clone(),
             leaving: self.leaving.clone(),
@@ -202,9 +192,7 @@ struct TransferJob {
     room: Room,
     news: mpsc::Sender<Report>,
     stop: CancellationToken,
-    asks: bool,
-    is_typed: bool,
-    takes_name: bool,
+    policy: Policy,
     leaving: CancellationToken,
     download_dir: Option<PathBuf>,
 }
@@ -231,8 +219,8 @@ impl TransferJob {
             return Err(Problem::new("node-too-old", why));
         }
         let line = format!("/share {text}");
-        let asks = self.asks;
-        let is_typed = self.is_typed;
+        let asks = self.policy.has_dialogs();
+        let is_typed = self.policy.asks_in_doubt();
         let (mut plan, warnings) = self.read_disk(move || SharePlan::read(&text, asks, is_typed)).await?;
         plan.thread = thread;
         if asks && !warnings.lines.is_empty() {
@@ -274,7 +262,7 @@ impl TransferJob {
                 self.tell(Report::Notice(text)).await;
             }
             let upload = share::upload(&self.room, source, std::mem::take(&mut caption), &self.stop, |_| {}).await?;
-            if self.takes_name {
+            if self.policy.is_person_in_chat() {
                 profile::take_login_name(&self.room).await?;
             }
             let file = share::publish(&self.room, upload, thread, &self.stop).await?;

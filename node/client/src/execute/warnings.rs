@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use distchat_node::{RoomName, TeamError, TeamStanding};
 
-use crate::base::hints::SHELL_PREFIX;
+use crate::base::hints::Hints;
 use crate::base::wording::Wording;
 use crate::features::homes::held_in;
 use crate::features::homes::report::HomeReport;
@@ -144,11 +144,11 @@ pub async fn of_alerts(node: &Client, room: &RoomName) -> Vec<String> {
     warnings.extend(Box::pin(groups::twin_notices(node, room)).await);
     if room.is_alias() {
         for news in undecided_in(node, room).await {
-            let (_rows, notice) = news.text(SHELL_PREFIX);
+            let (_rows, notice) = news.text(Hints::Shell);
             warnings.extend(notice);
         }
     } else if let Some(peer) = held_in(node, room).await.unwrap_or_default().into_iter().next() {
-        let (_rows, notice) = HomeReport::Held(peer.into()).text(SHELL_PREFIX, Wording::Plain);
+        let (_rows, notice) = HomeReport::Held(peer.into()).text(Hints::Shell, Wording::Plain);
         warnings.extend(notice);
     }
     warnings

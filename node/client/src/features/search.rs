@@ -5,6 +5,7 @@ use std::ops::Range;
 
 use distchat_node::{AuthorId, Found, GUEST_MARK, Key, Member, Page, Query, RoomName, SearchError, TaggedName};
 
+use crate::base::room_kind::RoomKind;
 use crate::base::units::Moment;
 use crate::features::team::lookup;
 use crate::rpc::{Client, Problem, Room};
@@ -54,7 +55,7 @@ pub async fn page(
     if let Some(why) = complaint.or_else(|| foreign_filter(text, &results)) {
         return Err(Problem::new("usage", why));
     }
-    if let Some(room) = current.filter(|room| room.is_private()).and_then(|room| node.room(room)) {
+    if let Some(room) = current.filter(|room| RoomKind::of(room).has_invitation()).and_then(|room| node.room(room)) {
         let hits = &mut results.found.hits;
         let shown = room.lines(Page::These(hits.iter().map(|hit| hit.message.key).collect())).await?;
         for hit in hits.iter_mut().filter(|hit| shown.iter().any(|line| line.key == hit.message.key)) {

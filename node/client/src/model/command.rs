@@ -18,6 +18,9 @@ pub const KEY_CHOSEN_LATER: Key = Key::MIN;
 pub const HISTORY: usize = 50;
 
 /// A command of the user. Unless it names a room, it is about the current one.
+///
+/// A field called `yes` says that the user has typed `yes` or `--yes`, to skip a question that they have not seen. The
+/// answer to a question is an [`Agreed`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Command {
     Join(RoomName),
@@ -33,12 +36,12 @@ pub enum Command {
     Restart(Option<RoomName>),
     /// Delete the room from this profile.
     ForgetRoom {
-        confirmed: bool,
+        yes: bool,
     },
     /// Delete the messages of one person from an old room.
     Thin {
         who: String,
-        confirmed: bool,
+        yes: bool,
     },
 
     /// Open a room or a conversation for the posts of a script, without joining it.
@@ -199,9 +202,7 @@ impl Command {
                 false
             }
             Self::Post(_)
-            | Self::Private(
-                private::PrivateAction::Invite(_) | private::PrivateAction::Remove { confirmed: true, .. },
-            )
+            | Self::Private(private::PrivateAction::Invite(_) | private::PrivateAction::Remove { yes: true, .. })
             | Self::Agreed(Agreed::Removal(_))
             | Self::File(files::FileAction::Share { .. }) => true,
             _ => false,
@@ -226,8 +227,8 @@ impl Command {
     pub fn makes_successor(&self) -> bool {
         matches!(
             self,
-            Self::Private(private::PrivateAction::Remove { confirmed: true, .. })
-                | Self::Private(private::PrivateAction::Move(Moving { confirmed: true, .. }))
+            Self::Private(private::PrivateAction::Remove { yes: true, .. })
+                | Self::Private(private::PrivateAction::Move(Moving { yes: true, .. }))
                 | Self::Agreed(Agreed::Removal(_) | Agreed::FreshRoom { .. } | Agreed::Move { .. })
         )
     }
@@ -237,9 +238,6 @@ impl Command {
         match self {
             Self::Agreed(Agreed::Removal(roll) | Agreed::Move { roll, .. }) => {
                 roll.members.iter().map(|member| member.author.to_string()).collect()
-            }
-            Self::Private(private::PrivateAction::Move(Moving { with: Some(keys), confirmed: true, .. })) => {
-                keys.clone()
             }
             _ => Vec::new(),
         }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::base::hints::{CHAT_PREFIX, SHELL_PREFIX};
+use crate::base::hints::Hints;
 use crate::base::wording::Wording;
 
 /// How a front end wants its commands carried out.
@@ -11,6 +11,32 @@ pub struct Policy {
     pub asking: Asking,
     pub waiting: WaitPolicy,
     pub reader: ResultReader,
+    pub hints: Hints,
+    /// Whether the current room is open, and stays so after the command.
+    pub(crate) keeps_rooms_open: bool,
+    /// Whether the user sees new lines, warnings and alerts as they come. Otherwise the command has to report them.
+    pub(crate) shows_events: bool,
+    /// Whether reports are shown while the command still runs.
+    pub(crate) shows_progress: bool,
+    pub(crate) background: Background,
+    /// Whether the warning of a question is shown although the user has said yes in advance.
+    pub(crate) warns_despite_yes: bool,
+    /// Whether the user is asked where they would otherwise get a report, and answer it with another command.
+    pub(crate) offers_choices: bool,
+    /// Whether a question hides the reports before it.
+    pub(crate) question_hides_reports: bool,
+    /// Whether the command for a direct message says that its addressee has left the user's team. Otherwise the outbox
+    /// or the conversation's alert does.
+    pub(crate) message_warns_of_addressee: bool,
+}
+
+/// Whether long work can go on beside the next commands.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Background {
+    Never,
+    /// It belongs to the current room, so there must be one.
+    InRoom,
+    Always,
 }
 
 /// How the user can answer a question.
@@ -21,10 +47,8 @@ pub enum Asking {
     /// A person types in line mode. A question is only printed, and its line is not carried out. The person confirms by
     /// repeating the command with `yes`.
     InLines,
-    /// The full-screen chat shows a question in a popup.
-    InPopup,
-    /// On the page, every confirmation is a question.
-    WithButtons,
+    /// The user chooses among the answers, in a popup or a dialog.
+    InDialog,
     /// A command in a shell reads yes or no from stdin.
     InShell(Stdin),
 }
@@ -60,19 +84,66 @@ pub enum ResultReader {
 
 impl Policy {
     /// For the full-screen chat.
-    pub const CHAT: Self =
-        Self { asking: Asking::InPopup, waiting: WaitPolicy::Briefly, reader: ResultReader::People(Wording::Plain) };
+    pub const CHAT: Self = Self {
+        asking: Asking::InDialog,
+        waiting: WaitPolicy::Briefly,
+        reader: ResultReader::People(Wording::Plain),
+        hints: Hints::Slash,
+        keeps_rooms_open: true,
+        shows_events: true,
+        shows_progress: false,
+        background: Background::InRoom,
+        warns_despite_yes: false,
+        offers_choices: false,
+        question_hides_reports: false,
+        message_warns_of_addressee: false,
+    };
+
     /// For the web page.
-    pub const PAGE: Self = Self { asking: Asking::WithButtons, ..Self::CHAT };
+    pub const PAGE: Self = Self {
+        hints: Hints::Controls,
+        background: Background::Always,
+        offers_choices: true,
+        question_hides_reports: true,
+        message_warns_of_addressee: true,
+        ..Self::CHAT
+    };
+
+    /// For line mode. `is_typed` is whether its input is a terminal.
+    pub fn lines(is_typed: bool, reader: ResultReader) -> Self {
+        let asking = if is_typed { Asking::InLines } else { Asking::Never };
+        Self { asking, reader, ..Self::CHAT }
+    }
+
+    /// For one command in a shell.
+    pub fn shell(stdin: Stdin, linger: Duration, reader: ResultReader) -> Self {
+        Self {
+            asking: Asking::InShell(stdin),
+            waiting: WaitPolicy::ToTheEnd { linger },
+            reader,
+            hints: Hints::Shell,
+            keeps_rooms_open: false,
+            shows_events: false,
+            shows_progress: true,
+            background: Background::Never,
+            warns_despite_yes: true,
+            ..Self::CHAT
+        }
+    }
 
     /// Whether a doubtful command ends with a question instead of a warning.
     pub fn asks_in_doubt(self) -> bool {
-        matches!(self.asking, Asking::InLines | Asking::InPopup | Asking::WithButtons)
+        matches!(self.asking, Asking::InLines | Asking::InDialog)
     }
 
     /// Whether the user can choose among the answers to a question.
     pub(crate) fn has_dialogs(self) -> bool {
-        matches!(self.asking, Asking::InPopup | Asking::WithButtons)
+        self.asking == Asking::InDialog
+    }
+
+    /// Whether the user can answer a question. Otherwise they repeat the command with `yes`.
+    pub(crate) fn takes_answers(self) -> bool {
+        matches!(self.asking, Asking::InDialog | Asking::InShell(_))
     }
 
     /// False for a script, and for any command in a shell. Only a person in a chat joins rooms for later runs, and has mutes.
@@ -93,19 +164,5 @@ impl Policy {
     /// Whether the output is text, and not JSON.
     pub(crate) fn is_for_people(self) -> bool {
         self.reader != ResultReader::Program
-    }
-
-    pub(crate) fn has_buttons(self) -> bool {
-        self.asking == Asking::WithButtons
-    }
-
-    /// Whether this is one command in a shell, which has no open rooms and no screen with alerts.
-    pub(crate) fn is_shell(self) -> bool {
-        matches!(self.asking, Asking::InShell(_))
-    }
-
-    /// Returns what stands before a command's name in a hint.
-    pub(crate) fn prefix(self) -> &'static str {
-        if self.is_shell() { SHELL_PREFIX } else { CHAT_PREFIX }
     }
 }

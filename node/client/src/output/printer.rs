@@ -1,6 +1,7 @@
 //! Formats reports as lines or as JSON, and writes them to stdout and stderr.
 
 use crate::base::clock::Clock;
+use crate::base::hints::Hints;
 use crate::base::stdio::diagnostics::Diagnostics;
 use crate::base::stdio::output::SessionOutput;
 use crate::base::wording::Wording;
@@ -21,7 +22,8 @@ impl OutputFormat {
     pub fn text(is_chat: bool) -> Self {
         let mut view = TextView::new(Clock::local());
         view.wording = Wording::of_stdout();
-        Self::Text(Box::new(if is_chat { view } else { view.outside_chat() }))
+        let hints = if is_chat { Hints::Slash } else { Hints::Shell };
+        Self::Text(Box::new(view.with_hints(hints)))
     }
 }
 

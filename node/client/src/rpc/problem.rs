@@ -10,6 +10,8 @@ use distchat_node::{
 };
 use serde::{Deserialize, Serialize};
 
+use crate::base::hints::Hints;
+
 /// The code for a request that the node cannot read. Its spelling is part of the released protocol.
 pub(super) const INVALID_REQUEST: &str = "question";
 
@@ -38,8 +40,12 @@ impl Problem {
     }
 
     /// Returns the error for a command that needs a current room, when there is none.
-    pub fn no_room() -> Self {
-        Self::new("room-not-open", "no room is open; /join ROOM opens one")
+    pub fn no_room(hints: Hints) -> Self {
+        let advice = match hints {
+            Hints::Controls => "choose or join one first",
+            Hints::Slash | Hints::Shell => "/join ROOM opens one",
+        };
+        Self::new("room-not-open", format!("no room is open; {advice}"))
     }
 
     pub fn unknown_verb(verb: &str) -> Self {

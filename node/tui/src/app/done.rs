@@ -2,6 +2,7 @@
 
 use distchat_client::base::clock::Clock;
 use distchat_client::base::escape::visible;
+use distchat_client::base::hints::Hints;
 use distchat_client::base::wording::Wording;
 use distchat_client::execute::{Outcome, slash};
 use distchat_client::features::devices::report::{DeviceReport, how_to_link};
@@ -16,7 +17,7 @@ use distchat_node::{Contact, Key, Post, ProfileState, RoomName, Standing, Thread
 
 use super::items::indexing_note;
 use super::popup::Popup;
-use super::{App, COMMAND_PREFIX, Effect, IoRequest};
+use super::{App, Effect, IoRequest};
 use crate::lists::{InboxContent, ListContent, ListSource};
 use crate::notices::Severity;
 use crate::room::Fetched;
@@ -226,7 +227,7 @@ impl App {
     /// Shows a report about a private room or a contact, if plain text does not suit it. Returns whether it is fully shown.
     fn show_private(&mut self, private: &PrivateReport) -> bool {
         self.rooms.mark_names_stale();
-        let (mut lines, note) = private.text(COMMAND_PREFIX);
+        let (mut lines, note) = private.text(Hints::Slash);
         let note = note.unwrap_or_default();
         lines.extend([String::new(), visible(&note).into_owned()]);
         match private {
@@ -277,7 +278,7 @@ impl App {
             }
             Report::Team(report) => {
                 let TeamReport::Invitation { text, .. } = &**report else { return false };
-                let (_, notice) = report.text(COMMAND_PREFIX, &Clock::local(), Wording::Plain);
+                let (_, notice) = report.text(Hints::Slash, &Clock::local(), Wording::Plain);
                 let notice = notice.unwrap_or_default();
                 let rows = [text.expose(), "", &notice, "Any key returns to the chat."];
                 self.effects.push(Effect::ShowForCopying(rows.map(str::to_owned).into()));

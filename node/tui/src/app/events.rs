@@ -3,14 +3,15 @@
 use std::sync::Arc;
 
 use distchat_client::base::escape::visible_start;
+use distchat_client::base::hints::Hints;
 use distchat_client::features::private::report::PrivateReport;
 use distchat_client::features::team::unlisted;
-use distchat_client::model::question::{Question, audience};
+use distchat_client::model::question::Question;
 use distchat_client::model::report::{self, Report};
 use distchat_node::{AuthorId, Change, Concern, Event, Line, RoomName, RoomState, TeamEventKind, Trace, Update};
 
 use super::alerts::NOTIFICATION_CHARS;
-use super::{App, COMMAND_PREFIX, IoRequest};
+use super::{App, IoRequest};
 use crate::transcript::names::{MemberNames, NICK_CHARS};
 use crate::transcript::notes::{Note, Notes};
 
@@ -84,7 +85,7 @@ impl App {
 
     /// Tells the user what has happened to a private room or a conversation, if the report has a notice.
     fn private_news(&mut self, private: &PrivateReport) {
-        let (_, Some(text)) = private.text(COMMAND_PREFIX) else { return };
+        let (_, Some(text)) = private.text(Hints::Slash) else { return };
         match private {
             // The delivery mark after the message shows that others carry it to its addressee.
             PrivateReport::Carried { .. } => return,
@@ -221,7 +222,8 @@ impl App {
             !self.room_switch.is_pending() && self.room().is_some_and(|room| room.name == *name && !room.is_leaving);
         self.unlist_room(name);
         if is_unexpected && let Some(current) = self.rooms.current_name() {
-            let warning = format!("{name} was closed; you are now in {}", audience(current));
+            let warning =
+                format!("{name} was closed; you are now in {}", self.node.teams.kind(current).audience(current));
             self.error_notice(&warning);
         }
     }

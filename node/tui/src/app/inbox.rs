@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use distchat_client::base::escape::{visible, visible_start};
+use distchat_client::base::hints::Hints;
 use distchat_client::execute::inbox::LISTED as PAGE_SIZE;
 use distchat_client::features::private::PrivateAction;
 use distchat_client::features::private::report::PrivateReport;
@@ -15,7 +16,7 @@ use distchat_node::{Change, Concern, Event, InboxCard, Invitation, Key, Line, Ro
 
 use super::list::{Choice, Destination, Item};
 use super::popup::Popup;
-use super::{App, COMMAND_PREFIX, IoRequest};
+use super::{App, IoRequest};
 use crate::lists::{InboxContent, ListContent, ListSource, Reload};
 use crate::marks::{Mark, MarkQueue};
 
@@ -173,7 +174,7 @@ fn reason(card: &InboxCard) -> &'static str {
 fn invitation_item(invitation: &Invitation) -> Item {
     let id = || Some(invitation.key.id.to_string().into());
     // The report's text also names the invitation's relay, and the room that the new one replaces.
-    let (_, details) = PrivateReport::Invited(invitation.clone().into()).text(COMMAND_PREFIX);
+    let (_, details) = PrivateReport::Invited(invitation.clone().into()).text(Hints::Slash);
     let question = Question::new("invitation", details.unwrap_or_default())
         .answer("accept", Command::Private(PrivateAction::Accept(id())))
         .answer("decline", Command::Private(PrivateAction::Decline(id())));

@@ -60,7 +60,7 @@ impl App {
             (ListSource::Files(room), ListContent::Files(report)) => {
                 (format!("files of {}", self.node.teams.shown(room)), self.file_items(report))
             }
-            (ListSource::Invitees(room), _) if self.node.teams.is_unlisted(room) => {
+            (ListSource::Invitees(room), _) if self.node.teams.kind(room).is_unlisted() => {
                 let shown = self.node.teams.shown(room);
                 (format!("add to {shown}"), super::people::colleagues(shown, content, filter))
             }

@@ -48,8 +48,6 @@ use super::room_switch::RoomSwitch;
 use super::theme::Theme;
 use super::transcript::Load;
 
-/// What a report's text puts before the commands that it suggests.
-const COMMAND_PREFIX: &str = "/";
 /// How many rooms may be loading for the first time at once. There may be thousands, and loading wakes them.
 const MAX_FIRST_LOADS: usize = 8;
 

@@ -1,6 +1,7 @@
 //! The menu on a person, and the picker for invitations. They name people by their keys, since names can change.
 
 use distchat_client::base::escape::visible;
+use distchat_client::base::room_kind::{RoomKind, Successor};
 use distchat_client::features::private::PrivateAction;
 use distchat_client::features::private::invitees::Invitees;
 use distchat_client::features::team;
@@ -57,6 +58,11 @@ pub(super) fn colleagues(title: &str, content: &ListContent, filter: &str) -> Ve
 }
 
 impl App {
+    /// Whether a room offers a list of people to invite.
+    pub(super) fn can_add_people(&self, room: &RoomName) -> bool {
+        matches!(self.node.teams.kind(room), RoomKind::Private | RoomKind::TeamOpen | RoomKind::TeamPrivate)
+    }
+
     /// Opens the menu on a person. Without one, or for the user, lists the room's people.
     pub(super) fn open_person(&mut self, author: Option<AuthorId>) {
         let source = match author {
@@ -82,8 +88,9 @@ impl App {
             Item::plain(text, Choice::Open(ListSource::Person(member.author)))
         });
         let mut items: Vec<Item> = others.collect();
-        if room.name.is_private() && !self.node.teams.is_group(&room.name) && filter.is_empty() {
-            let label = if self.node.teams.is_unlisted(&room.name) { "add a colleague" } else { "invite somebody" };
+        if self.can_add_people(&room.name) && filter.is_empty() {
+            let label =
+                if self.node.teams.kind(&room.name).is_unlisted() { "add a colleague" } else { "invite somebody" };
             items.push(Item::plain(label, Choice::Open(ListSource::Invitees(room.name.clone()))));
         }
         items
@@ -113,15 +120,16 @@ impl App {
             mute,
             block,
         ];
-        if self.node.teams.is_private(room) {
-            let leave_out = PrivateAction::Remove { who: vec![key()], confirmed: false };
+        let successor = self.node.teams.kind(room).successor();
+        if successor == Successor::Fresh {
+            let leave_out = PrivateAction::Remove { who: vec![key()], yes: false };
             items.push(run("new room without them", Command::Private(leave_out)));
         }
         if let Some(team) = room.team() {
             let remove = team::TeamAction::Remove { team: team.to_owned(), who: vec![key()], fetch: false, yes: false };
             items.push(run(&format!("remove from {team}"), Command::Team(remove.into())));
-        } else if room.is_private() {
-            let remove = PrivateAction::Remove { who: vec![key()], confirmed: false };
+        } else if successor == Successor::SameName {
+            let remove = PrivateAction::Remove { who: vec![key()], yes: false };
             items.push(run(&format!("remove from {room}"), Command::Private(remove)));
         }
         items

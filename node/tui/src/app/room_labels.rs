@@ -1,6 +1,7 @@
 //! Shortens the names of rooms, so that they can still be told apart.
 
 use distchat_client::base::escape::visible;
+use distchat_client::base::room_kind::RoomKind;
 use distchat_node::RoomName;
 
 use super::App;
@@ -19,7 +20,7 @@ pub(super) fn of_room(app: &App, room: &RoomName, width: usize) -> String {
 
 /// Returns what follows the name of a team's private room.
 pub(super) fn lock(app: &App, room: &RoomName) -> &'static str {
-    if app.node.teams.is_private(room) { " 🔒" } else { "" }
+    if app.node.teams.kind(room) == RoomKind::TeamPrivate { " 🔒" } else { "" }
 }
 
 /// Whether the part of a name before its slash is a team. The others mark a private room or a conversation.

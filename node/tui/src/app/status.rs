@@ -2,6 +2,7 @@
 
 use distchat_client::base::clock;
 use distchat_client::base::escape::visible;
+use distchat_client::base::room_kind::RoomKind;
 use distchat_client::execute::profile;
 use distchat_client::features::nearby;
 use distchat_client::features::private::report::trust;
@@ -81,10 +82,10 @@ pub(super) fn audience(app: &App, room: &RoomView) -> Audience {
     let theme = &app.theme;
     let plain = Style::new();
     let contact = app.node.contacts.iter().find(|contact| contact.room == room.name);
-    if app.node.teams.is_group(&room.name) {
+    if app.node.teams.kind(&room.name) == RoomKind::Group {
         return Audience { word: "group", description: "group message".to_owned(), style: theme.good };
     }
-    let is_for_team = room.name.team().is_some() && !app.node.teams.is_private(&room.name);
+    let is_for_team = app.node.teams.kind(&room.name) == RoomKind::TeamOpen;
     match (room.name.to_ref(), contact) {
         (RoomRef::Public(_), _) => {
             Audience { word: "public", description: "open to this network".to_owned(), style: plain }

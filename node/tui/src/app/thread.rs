@@ -1,5 +1,6 @@
 //! The thread view. It takes the place of the room's transcript, and what is typed there is a reply.
 
+use distchat_client::base::room_kind::RoomKind;
 use distchat_client::output::text::inbox::TRUNCATED;
 use distchat_client::rpc::Problem;
 use distchat_node::{Key, RoomName, Thread, ThreadLevel, ThreadStatus};
@@ -36,7 +37,7 @@ impl App {
 
     /// Whether a room's replies are read in their threads. Direct messages are read in one piece.
     pub(super) fn reads_by_thread(&self, room: &RoomName) -> bool {
-        let is_direct = room.is_conversation() || self.node.teams.is_group(room);
+        let is_direct = room.is_conversation() || self.node.teams.kind(room) == RoomKind::Group;
         self.node.capabilities.inbox && !is_direct
     }
 

@@ -208,15 +208,15 @@ impl Button {
             Self::InviteByName { name } => PrivateAction::Invite(Some(Invitees::Typed(name))).into(),
             Self::Accept { invitation } => PrivateAction::Accept(invitation).into(),
             Self::Decline { invitation } => PrivateAction::Decline(Some(invitation)).into(),
-            Self::Remove { author } => PrivateAction::Remove { who: vec![author.to_string()], confirmed: false }.into(),
+            Self::Remove { author } => PrivateAction::Remove { who: vec![author.to_string()], yes: false }.into(),
             Self::Move { name } => read_field("/move", &name)?,
             Self::Dismiss => PrivateAction::Dismiss.into(),
             Self::AnswerRelay { room, proposal, yes } => {
                 PrivateAction::Via(Some(room), Via::Answer { yes, id: Some(proposal) }).into()
             }
 
-            Self::TrustNetwork => Command::Home(homes::HomeAction::Add { confirmed: false }),
-            Self::TrustEverybodyHere => Command::Home(homes::HomeAction::Add { confirmed: true }),
+            Self::TrustNetwork => Command::Home(homes::HomeAction::Add { yes: false }),
+            Self::TrustEverybodyHere => Command::Home(homes::HomeAction::Add { yes: true }),
             Self::Admit { author } => Command::Home(homes::HomeAction::Admit(author.to_string())),
             Self::NewRoomHere => Command::NewRoomHere,
             Self::GoOnline => Command::Offline(false),
@@ -273,7 +273,7 @@ impl Button {
         Some(match answer {
             Command::NewRoomHere => Self::NewRoomHere,
             Command::Offline(false) => Self::GoOnline,
-            Command::Home(homes::HomeAction::Add { confirmed: true }) => Self::TrustEverybodyHere,
+            Command::Home(homes::HomeAction::Add { yes: true }) => Self::TrustEverybodyHere,
             Command::Home(homes::HomeAction::Admit(key)) => Self::Admit { author: AuthorId::from_hex(&key)? },
             Command::Home(homes::HomeAction::Guard(on)) => Self::GuardRooms { on },
             Command::Device(devices::DeviceAction::Answer(allow)) => Self::AnswerLink { allow },

@@ -6,7 +6,7 @@ use distchat_client::features::private::{former, secret};
 use distchat_client::features::team::lookup;
 use distchat_client::features::team::rooms::TeamRooms;
 use distchat_client::model::command::Command;
-use distchat_client::model::policy::{Asking, Policy, WaitPolicy};
+use distchat_client::model::policy::Policy;
 use distchat_client::model::question::{self, Consent, Question};
 use distchat_client::model::report::Report;
 use distchat_client::output::printer::Printer;
@@ -49,11 +49,7 @@ pub(crate) struct Context {
 impl Context {
     pub(crate) fn new(client: Client, args: Args, printer: Printer) -> Self {
         let answers = Answers::new(args.json);
-        let policy = Policy {
-            asking: Asking::InShell(answers.source()),
-            waiting: WaitPolicy::ToTheEnd { linger: args.linger },
-            reader: printer.reader(),
-        };
+        let policy = Policy::shell(answers.source(), args.linger, printer.reader());
         Self { client, args, runs_again: false, printer, policy, answers, teams: None }
     }
 

@@ -26,8 +26,8 @@ pub(crate) struct Forget {
 impl Forget {
     pub(super) fn command(&self) -> Command {
         match self.from.clone() {
-            Some(who) => Command::Thin { who, confirmed: self.yes },
-            None => Command::ForgetRoom { confirmed: self.yes },
+            Some(who) => Command::Thin { who, yes: self.yes },
+            None => Command::ForgetRoom { yes: self.yes },
         }
     }
 }

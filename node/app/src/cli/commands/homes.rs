@@ -43,7 +43,7 @@ impl Here {
             Self { admit: Some(who), .. } => HomeAction::Admit(who),
             Self { drop: Some(number), .. } => HomeAction::Drop(number),
             Self { list: true, .. } => HomeAction::List,
-            _ => HomeAction::Add { confirmed: true },
+            _ => HomeAction::Add { yes: true },
         };
         Command::Home(action)
     }

@@ -32,6 +32,7 @@ mod verify;
 mod web;
 
 use clap::Subcommand;
+use distchat_client::base::room_kind::{RoomKind, Successor};
 use distchat_client::execute::warnings;
 use distchat_client::features::devices::old_key;
 use distchat_client::features::team::groups;
@@ -291,8 +292,7 @@ impl Verb {
 
     /// Waits for what the command depends on, and reminds the user of an unfinished `retire`.
     async fn prepare(&self, context: &mut Context, room: Option<&RoomName>) -> Result<(), Failure> {
-        // A team removes people without a new room.
-        let may_have_successor = room.is_some_and(|room| room.is_private() && room.team().is_none());
+        let may_have_successor = room.is_some_and(|room| RoomKind::of(room).successor() == Successor::SameName);
         if self.writes() && may_have_successor {
             // Wait for news from the user's other devices, where the alias may lead to a successor by now. The error is
             // ignored, since a node of an older release lacks this operation.

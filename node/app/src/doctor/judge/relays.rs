@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use distchat_client::base::clock;
+use distchat_client::base::hints::Hints;
 use distchat_client::features::private::report::{after_move, moved_on};
 use distchat_client::features::private::via::mailbox::is_connected;
 use distchat_node::{FarPeer, Nat, PunchFailure, RelayState, RoomRelay};
@@ -24,7 +25,7 @@ pub(super) fn judge(observed: &Observed) -> Vec<Finding> {
     }
     findings.extend(observed.relays.rooms.iter().find_map(of_clock));
     for moved in &observed.relays.moves {
-        findings.push(Finding::warning("moved-on", moved_on(moved)).fix(after_move(moved, "distchat ")));
+        findings.push(Finding::warning("moved-on", moved_on(moved)).fix(after_move(moved, Hints::Shell)));
     }
     findings.extend(observed.relays.far.iter().filter_map(|(name, peer)| of_peer(name, peer)));
     findings

@@ -6,6 +6,7 @@
 use distchat_node::{DeviceKind, NotifyLevel, RoomName, StateChange, TeamStanding};
 
 use super::run::Run;
+use crate::base::hints::Step;
 use crate::model::report::Report;
 use crate::rpc::{Client, Problem};
 
@@ -25,8 +26,7 @@ pub(super) async fn close(run: &mut Run, room: &RoomName) -> Result<bool, Proble
     } else {
         "is closed; mentions there still reach you"
     };
-    let way_back =
-        if run.policy().has_buttons() { "“Browse all rooms”".to_owned() } else { format!("/join {room}") };
+    let way_back = run.policy().hints.word(Step::Reopen { room: room.as_str() });
     run.notice(format!("{room} {effect}; {way_back} opens it")).await;
     Ok(is_remembered)
 }
@@ -102,7 +102,7 @@ pub(super) async fn list(run: &mut Run) -> Result<(), Problem> {
         return Ok(());
     }
     let names = closed.join(", ");
-    let command = if run.policy().is_shell() { "distchat --room" } else { "/join" };
-    run.notice(format!("you have closed {names}; `{command} ROOM` opens a room again")).await;
+    let way_back = run.policy().hints.word(Step::ReopenAny);
+    run.notice(format!("you have closed {names}; {way_back} opens a room again")).await;
     Ok(())
 }

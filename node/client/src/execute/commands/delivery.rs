@@ -6,6 +6,7 @@ use distchat_node::{Key, RoomName, RoomRelay};
 use tokio::time::{sleep, timeout};
 
 use super::run::Run;
+use crate::base::room_kind::{RelayUse, RoomKind};
 use crate::execute::waiting::POLL_INTERVAL;
 use crate::execute::warnings;
 use crate::features::handover::{self, Keeper};
@@ -14,7 +15,6 @@ use crate::features::private::report::PrivateReport;
 use crate::features::private::via::mailbox;
 use crate::features::private::via::report::RelayReport;
 use crate::features::team::private::PrivateRoom;
-use crate::features::team::unlisted::may_be_private;
 use crate::features::team::{TeamReport, newcomers};
 use crate::model::command::DeliveryWait;
 use crate::model::policy::WaitPolicy;
@@ -78,7 +78,7 @@ async fn await_receipts(run: &mut Run, room: &Room, delivery: &DeliveryWait) -> 
 async fn linger(waiting: WaitPolicy, room: &Room, last: Option<Key>) {
     let node = room.client();
     let name = room.name();
-    if name.is_public() {
+    if RoomKind::of(name).relay() == RelayUse::None {
         return waiting.linger_for(node, Keeper::Peer).await;
     }
     let has_relay = name.is_conversation() && !mailbox::of(node, name).await.is_empty();
@@ -109,7 +109,7 @@ async fn deposit(run: &mut Run, room: &Room, last: Key) -> Result<bool, Problem>
             return Ok(false);
         }
         node.hand_over().await?;
-    } else if may_be_private(name) && !node_keeps_running {
+    } else if RoomKind::of(name).is_unlisted() && !node_keeps_running {
         // A message is of no use to members who lack their invitation, as those of a new group message do.
         node.hand_over().await?;
     }

@@ -14,11 +14,11 @@ use crate::model::question::{Consent, Question};
 use crate::model::report::Report;
 use crate::rpc::{Client, MEMBERS, Problem};
 
-pub(super) async fn room(run: &mut Run, confirmed: bool) -> Result<(), Problem> {
+pub(super) async fn room(run: &mut Run, yes: bool) -> Result<(), Problem> {
     let room = rooms::stored(run).await?;
     let consequences = consequences(&run.node(), &room).await;
     run.notices(consequences).await;
-    if confirmed {
+    if yes {
         return delete_room(run).await;
     }
     let prompt = format!("delete {room} from this profile? What no other member has is lost for good");
@@ -52,14 +52,14 @@ pub(super) async fn delete_room(run: &mut Run) -> Result<(), Problem> {
     Ok(())
 }
 
-pub(super) async fn messages_of(run: &mut Run, who: String, confirmed: bool) -> Result<(), Problem> {
+pub(super) async fn messages_of(run: &mut Run, who: String, yes: bool) -> Result<(), Problem> {
     let node = run.node();
     let room = rooms::stored(run).await?;
     node.check_thinnable(room.clone()).await?;
     let mut members = node.visit_room(&room).await?.members(MEMBERS).await?;
     members.retain(|member| !member.own);
     let author = roll::pick(&node, &room, &members, &who).await?;
-    if confirmed {
+    if yes {
         return delete_messages(run, author).await;
     }
     members.retain(|member| member.author == author);

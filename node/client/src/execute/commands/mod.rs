@@ -41,8 +41,8 @@ fn dispatch(run: &mut Run, command: Command) -> BoxFuture<'_, Result<(), Problem
         Command::Fingerprint => rooms::fingerprint(run).boxed(),
         Command::Crash(name) => rooms::crash(run, name).boxed(),
         Command::Restart(name) => rooms::restart(run, name).boxed(),
-        Command::ForgetRoom { confirmed } => forget::room(run, confirmed).boxed(),
-        Command::Thin { who, confirmed } => forget::messages_of(run, who, confirmed).boxed(),
+        Command::ForgetRoom { yes } => forget::room(run, yes).boxed(),
+        Command::Thin { who, yes } => forget::messages_of(run, who, yes).boxed(),
 
         Command::WriteTo(name) => posts::write_to(run, name).boxed(),
         Command::Post(post) => posts::post(run, post).boxed(),

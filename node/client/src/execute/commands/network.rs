@@ -147,7 +147,7 @@ pub(super) async fn home(run: &mut Run, mut action: homes::HomeAction) -> Result
     if run.context.current.is_some() {
         let room = rooms::stored(run).await?;
         find_held_peers(run, &room, &action).await?;
-        let is_unconfirmed = action == homes::HomeAction::Add { confirmed: false };
+        let is_unconfirmed = action == homes::HomeAction::Add { yes: false };
         if is_unconfirmed && run.policy().asks_in_doubt() {
             match alert::before_adding_home(&node, &room).await? {
                 Some(question) => return run.ask(question).await,
@@ -156,7 +156,7 @@ pub(super) async fn home(run: &mut Run, mut action: homes::HomeAction) -> Result
             }
         }
     }
-    let report = homes::run(&node, run.context.current.as_ref(), action).await?;
+    let report = homes::run(&node, run.context.current.as_ref(), action, run.policy().hints).await?;
     run.tell(Report::Home(report)).await;
     Ok(())
 }

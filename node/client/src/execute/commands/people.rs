@@ -124,7 +124,7 @@ pub(super) async fn devices(run: &mut Run, action: devices::DeviceAction) -> Res
     }
     let report = devices::run(&node, action).await?;
     if let DeviceReport::Asking { name, host } = &report
-        && run.policy().has_buttons()
+        && run.policy().offers_choices
     {
         return run.ask(question::choices::link(name, host)).await;
     }

@@ -8,6 +8,7 @@ use super::run::Run;
 use super::{people, rooms, unlisted};
 use crate::base::clock;
 use crate::base::names::attributed;
+use crate::base::room_kind::RoomKind;
 use crate::base::wording::Wording;
 use crate::execute::target::{self, DefaultTarget, LOOK_BACK};
 use crate::execute::{profile, warnings};
@@ -84,7 +85,8 @@ pub(super) async fn change_line(run: &mut Run, post: Post, id: Option<String>) -
     run.policy().waiting.linger(&node).await;
 
     let name = room.name();
-    let successions = if name.is_private() { node.successions().await.unwrap_or_default() } else { Vec::new() };
+    let successions =
+        if RoomKind::of(name).has_invitation() { node.successions().await.unwrap_or_default() } else { Vec::new() };
     let is_earlier_room = successions.iter().any(|succession| succession.earlier == *name);
     // Members have moved on from an earlier room, so a change there may not reach them soon.
     let is_alone = node.room_info(name).is_none_or(|info| info.peers == 0);
@@ -97,7 +99,7 @@ pub(super) async fn change_line(run: &mut Run, post: Post, id: Option<String>) -
 
 async fn post_in(run: &mut Run, room: &Room, mut post: Post, id: Option<&str>) -> Result<(), Problem> {
     // Only a shell needs these warnings: a chat has checked the line when it was typed.
-    if run.policy().is_shell()
+    if !run.policy().shows_events
         && let Post::Text { text } | Post::Edit { text, .. } = &post
     {
         run.notices(warnings::of_text(room.name(), text)).await;
@@ -134,8 +136,8 @@ async fn store(run: &mut Run, room: &Room, post: Post) -> Result<Option<Key>, Pr
     }
     let Some(message) = room.post_once(post, token).await? else { return Ok(None) };
     let key = message.key;
-    // A chat gets the line as an event, and checks its mentions in the background.
-    if run.policy().is_shell() {
+    // Otherwise the line comes as an event, and its mentions are checked in the background.
+    if !run.policy().shows_events {
         run.tell(Report::Posted { room: room.name().clone(), line: Box::new(message.into()) }).await;
         if run.policy().checks_mentions() {
             let notices = mentions::check(run.node(), room.name().clone(), key, key).await;
@@ -190,8 +192,7 @@ async fn try_message(run: &mut Run, to: &RoomName, text: String) -> Result<(), P
     }
     room.post(Post::text(text)).await?;
     run.outcome.written_to = Some(room.name().clone());
-    // A conversation with a former colleague has an alert. The page stays in its room, so it needs a warning instead.
-    if run.policy().has_buttons() {
+    if run.policy().message_warns_of_addressee {
         let departures = former::warnings(&node, &name).await;
         run.notices(departures).await;
     }

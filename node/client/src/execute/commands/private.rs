@@ -8,6 +8,8 @@ use futures::future::{BoxFuture, join_all};
 
 use super::run::Run;
 use super::{people, posts, successors, unlisted};
+use crate::base::hints::Hints;
+use crate::base::room_kind::RoomKind;
 use crate::features::handover::Keeper;
 use crate::features::private::invitees::{self, Invitees};
 use crate::features::private::report::PrivateReport;
@@ -30,7 +32,7 @@ pub(super) fn dispatch(run: &mut Run, action: PrivateAction) -> BoxFuture<'_, Re
         PrivateAction::Invite(who) => invite(run, who).boxed(),
         PrivateAction::Accept(which) => accept(run, which).boxed(),
         PrivateAction::Decline(which) => decline(run, which).boxed(),
-        PrivateAction::Remove { who, confirmed } => successors::remove(run, who, confirmed).boxed(),
+        PrivateAction::Remove { who, yes } => successors::remove(run, who, yes).boxed(),
         PrivateAction::Move(moving) => successors::move_on(run, moving).boxed(),
         PrivateAction::Dismiss => successors::dismiss(run).boxed(),
         PrivateAction::Message { to, is_marked, text } => posts::message(run, to, is_marked, text).boxed(),
@@ -45,11 +47,15 @@ pub(super) fn dispatch(run: &mut Run, action: PrivateAction) -> BoxFuture<'_, Re
 
 /// Fails unless this is a private room outside of a team.
 pub(super) fn require_private(room: Option<&RoomName>) -> Result<RoomName, Problem> {
-    match room {
-        Some(room) if room.team().is_some() => Err(TeamError::TeamRoom(room.clone()).into()),
-        Some(room) if room.is_private() => Ok(room.clone()),
-        Some(room) => Err(PrivateError::NotPrivate(room.clone()).into()),
-        None => Err(Problem::new("room-not-open", "no private room is open; /private LABEL makes one")),
+    let Some(room) = room else {
+        return Err(Problem::new("room-not-open", "no private room is open; /private LABEL makes one"));
+    };
+    match RoomKind::of(room) {
+        RoomKind::Private => Ok(room.clone()),
+        RoomKind::TeamOpen | RoomKind::TeamPrivate | RoomKind::Group => Err(TeamError::TeamRoom(room.clone()).into()),
+        RoomKind::Public | RoomKind::Conversation | RoomKind::Notes => {
+            Err(PrivateError::NotPrivate(room.clone()).into())
+        }
     }
 }
 
@@ -59,7 +65,7 @@ pub(super) async fn conclude(run: &mut Run, mut reports: Vec<PrivateReport>) -> 
     let policy = run.policy();
     let relay_state = via::probe_new_relay(&node, &reports, policy.waiting.for_relay()).await;
     reports.extend(relay_state);
-    let notices = private::after_joining(&node, &reports, policy.prefix()).await;
+    let notices = private::after_joining(&node, &reports, policy.hints).await;
     let nick = run.context.nick.clone();
     for report in reports {
         if let PrivateReport::Joined(room) = &report {
@@ -105,11 +111,12 @@ async fn point_to_team(run: &Run, label: &RoomName, lifetime: Option<Lifetime>) 
         [only] => only.name.as_str(),
         _ => "TEAM",
     };
-    let way = if run.policy().has_buttons() {
+    let hints = run.policy().hints;
+    let way = if hints == Hints::Controls {
         "create a room in the team, for only the people you choose".to_owned()
     } else {
         let keep = lifetime.map(|lifetime| format!(" --keep {lifetime}")).unwrap_or_default();
-        format!("use `{}team room {name}/{} --private{keep}`", run.policy().prefix(), label.label())
+        format!("use `{}team room {name}/{} --private{keep}`", hints.prefix(), label.label())
     };
     Some(format!(
         "this room is outside your team, and follows neither its relay nor its removals; for colleagues, {way}"
@@ -135,8 +142,8 @@ async fn relay(run: &mut Run, named: Option<RoomName>, mut choice: Via) -> Resul
     let is_proposal = matches!(choice, Via::Set(_));
     let access = source.and_then(|source| source.access_notice(room.as_str()));
     let mut reports = choice.run(&node, room).await?;
-    // On the page, another member's proposal becomes a question, in place of its report.
-    if run.policy().has_buttons()
+    // Another member's proposal may become a question, in place of its report.
+    if run.policy().offers_choices
         && let Some(PrivateReport::Relay(RelayReport::Proposed(proposal))) = reports.last()
     {
         let question = question::choices::relay(proposal);
@@ -339,7 +346,7 @@ async fn show_code(run: &mut Run, who: String) -> Result<(), Problem> {
     let contact = private::addressee(&node, &who, &mut doubts).await?;
     run.tell_private(doubts).await;
     let code = safety_code(node.author(), contact.author);
-    if run.policy().has_buttons() {
+    if run.policy().offers_choices {
         return run.ask(question::choices::codes(&contact, &code)).await;
     }
     run.tell(Report::Private(PrivateReport::Code { contact, code })).await;

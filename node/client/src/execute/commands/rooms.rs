@@ -6,6 +6,7 @@ use distchat_node::{RoomName, RoomRef, StateChange};
 
 use super::run::Run;
 use super::{closed, unlisted};
+use crate::base::room_kind::RoomKind;
 use crate::features::homes::new_room;
 use crate::features::nearby::MAX_SEEN_ROOMS;
 use crate::features::private::{self, roll, secret};
@@ -249,7 +250,7 @@ pub(super) async fn restart(run: &mut Run, named: Option<RoomName>) -> Result<()
 
 pub(super) async fn is_stored(node: &Client, name: &RoomName) -> Result<bool, Problem> {
     // Try a cheaper check first: listing all rooms opens the periods of each.
-    if name.is_private() {
+    if RoomKind::of(name).has_invitation() {
         let counts = node.line_counts(Some(name.clone())).await;
         if counts.is_ok_and(|counts| !counts.is_empty()) {
             return Ok(true);
@@ -262,7 +263,7 @@ pub(super) async fn is_stored(node: &Client, name: &RoomName) -> Result<bool, Pr
 /// Returns the name of the current room, and fails unless the profile has it. A chat's current room is always stored.
 pub(super) async fn stored(run: &mut Run) -> Result<RoomName, Problem> {
     let name = run.current()?;
-    if !run.policy().is_shell() || is_stored(&run.node(), &name).await? {
+    if run.policy().keeps_rooms_open || is_stored(&run.node(), &name).await? {
         return Ok(name);
     }
     let message = format!("this profile has no room {name}: `distchat rooms` lists its rooms");

@@ -3,7 +3,7 @@
 use distchat_node::{AuthorId, RoomName};
 use tokio::sync::mpsc;
 
-use crate::base::hints::CHAT_PREFIX;
+use crate::base::hints::Hints;
 use crate::base::wording::Wording;
 use crate::execute::{ExecutionContext, Outcome, profile};
 use crate::features::private::former;
@@ -37,7 +37,7 @@ impl Run {
 
     /// Returns the name of the current room.
     pub(super) fn current(&self) -> Result<RoomName, Problem> {
-        self.context.current.clone().ok_or_else(Problem::no_room)
+        self.context.current.clone().ok_or_else(|| Problem::no_room(self.policy().hints))
     }
 
     pub(super) fn named_or_current(&self, named: Option<RoomName>) -> Result<RoomName, Problem> {
@@ -54,19 +54,23 @@ impl Run {
 
     /// Returns a room that must be open already.
     pub(super) fn room_named(&self, name: &RoomName) -> Result<Room, Problem> {
-        // In a shell, the list of open rooms may be outdated, so it is left to the node to refuse a closed room.
-        if self.policy().is_shell() {
+        // The list of open rooms may then be outdated, so it is left to the node to refuse a closed room.
+        if !self.policy().keeps_rooms_open {
             return Ok(Room::new(self.node(), name.clone()));
         }
         let Some(room) = self.context.node.room(name) else {
-            return Err(Problem::new("room-not-open", format!("the room {name} is not open; /join {name} opens it")));
+            let advice = match self.policy().hints {
+                Hints::Controls => "choose or join it first".to_owned(),
+                Hints::Slash | Hints::Shell => format!("/join {name} opens it"),
+            };
+            return Err(Problem::new("room-not-open", format!("the room {name} is not open; {advice}")));
         };
         Ok(room.with_earlier(self.policy().is_for_people()))
     }
 
     /// Makes a room the current one. For a chat, this also opens it; a command in a shell ends here, and needs no open room.
     pub(super) async fn enter(&mut self, room: &RoomName, nick: Option<&str>) -> Result<(), Problem> {
-        if !self.policy().is_shell() {
+        if self.policy().keeps_rooms_open {
             profile::open_as(&self.context.node, room, nick).await?;
         }
         self.outcome.entered = Some(room.clone());
@@ -111,12 +115,12 @@ impl Run {
 
     /// Ends the command with a question.
     ///
-    /// The page shows nothing beside a question, so there the earlier reports move into its text. That loses nothing:
+    /// If it would hide the earlier reports, they move into its text. That loses nothing:
     /// before a question, a command reports only warnings.
     pub(super) async fn ask(&mut self, mut question: Question) -> Result<(), Problem> {
-        if self.policy().has_buttons() {
+        if self.policy().question_hides_reports {
             let reports = std::mem::take(&mut self.outcome.reports);
-            for warning in reports.into_iter().filter_map(warning_text) {
+            for warning in reports.into_iter().filter_map(|report| warning_text(report, self.policy().hints)) {
                 question.text.push('\n');
                 question.text.push_str(&warning);
             }
@@ -138,11 +142,11 @@ impl Run {
     }
 }
 
-fn warning_text(report: Report) -> Option<String> {
+fn warning_text(report: Report, hints: Hints) -> Option<String> {
     match report {
         Report::Notice(text) => Some(text),
         Report::Private(private) => {
-            let (_rows, notice) = private.text(CHAT_PREFIX);
+            let (_rows, notice) = private.text(hints);
             notice
         }
         _ => None,

@@ -7,20 +7,20 @@ use distchat_node::RoomName;
 use super::private::{conclude, require_private};
 use super::run::Run;
 use super::{people, rooms, unlisted};
+use crate::base::room_kind::{RoomKind, Successor};
 use crate::execute::warnings;
 use crate::features::private::moving::Moving;
 use crate::features::private::report::PrivateReport;
 use crate::features::private::roll::Roll;
 use crate::features::{private, team};
 use crate::model::command::Agreed;
-use crate::model::policy::Asking;
 use crate::model::question;
 use crate::model::report::Report;
 use crate::rpc::Problem;
 
-pub(super) async fn remove(run: &mut Run, who: Vec<String>, confirmed: bool) -> Result<(), Problem> {
+pub(super) async fn remove(run: &mut Run, who: Vec<String>, yes: bool) -> Result<(), Problem> {
     if let Some(target) = unlisted::current(run).await? {
-        return Box::pin(unlisted::remove(run, target, &who, confirmed)).await;
+        return Box::pin(unlisted::remove(run, target, &who, yes)).await;
     }
     let node = run.node();
     let waiting = run.policy().waiting;
@@ -39,7 +39,7 @@ pub(super) async fn remove(run: &mut Run, who: Vec<String>, confirmed: bool) -> 
         }
     };
     run.warn_of_former_colleagues(&roll.authors()).await;
-    if confirmed {
+    if yes {
         return replace(run, roll).await;
     }
     if run.policy().has_dialogs() {
@@ -48,7 +48,7 @@ pub(super) async fn remove(run: &mut Run, who: Vec<String>, confirmed: bool) -> 
         return run.ask(question).await;
     }
     run.tell_private(roll.reports(|members| PrivateReport::Remaining { room: room.clone(), members })).await;
-    if run.policy().is_shell() {
+    if run.policy().takes_answers() {
         return run.ask(question::successor::invite_listed(&room, Agreed::Removal(roll))).await;
     }
     // In line mode, the user confirms by repeating the command with `yes`.
@@ -73,7 +73,7 @@ pub(super) async fn move_on(run: &mut Run, moving: Moving) -> Result<(), Problem
     let roll = moving.roll(&node, &room).await?;
     run.warn_of_former_colleagues(&roll.authors()).await;
     let label = moving.label;
-    if moving.confirmed {
+    if moving.yes {
         return move_with(run, label, roll).await;
     }
     if run.policy().asks_in_doubt() {
@@ -82,7 +82,7 @@ pub(super) async fn move_on(run: &mut Run, moving: Moving) -> Result<(), Problem
     }
     run.tell_private(roll.reports(|members| PrivateReport::Moving { room: room.clone(), members })).await;
     // A script in a chat confirms by repeating the command with `yes`. A shell asks.
-    if run.policy().asking == Asking::Never {
+    if !run.policy().takes_answers() {
         return Ok(());
     }
     run.ask(question::successor::invite_listed(&room, Agreed::Move { label, roll })).await
@@ -94,8 +94,8 @@ pub(super) async fn move_with(run: &mut Run, label: RoomName, roll: Roll) -> Res
     people::name_before_writing(run).await?;
     let new = node.move_room(old.clone(), label, roll.authors()).await?;
     let mut reports = Vec::new();
-    // The successor of a private room takes over its alias, so the user is there already.
-    if old.is_public() {
+    // If the successor takes over the name, the user is there already.
+    if RoomKind::of(&old).successor() == Successor::Renamed {
         reports.push(PrivateReport::Joined(new.clone()));
     }
     reports.extend(roll.reports(|members| PrivateReport::Moved { room: new, members }));
@@ -116,9 +116,9 @@ pub(super) async fn dismiss(run: &mut Run) -> Result<(), Problem> {
     Ok(())
 }
 
-/// Warns a shell's user, for example if somebody else has made a successor already. A chat shows such alerts by itself.
+/// Warns a user who sees no alerts, for example if somebody else has made a successor already.
 async fn tell_alerts(run: &mut Run, room: &RoomName) {
-    if run.policy().is_shell() {
+    if !run.policy().shows_events {
         let alerts = warnings::of_alerts(&run.node(), room).await;
         run.notices(alerts).await;
     }

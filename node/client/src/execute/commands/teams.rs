@@ -6,6 +6,7 @@ use tokio::sync::watch;
 
 use super::run::Run;
 use super::{closed, people, private, unlisted};
+use crate::base::room_kind::RoomKind;
 use crate::execute::waiting::ANSWER_OF_MEMBERS;
 use crate::features::catch_up;
 use crate::features::files::FileAction;
@@ -16,7 +17,7 @@ use crate::features::private::via;
 use crate::features::team::lookup::{self, Purpose};
 use crate::features::team::{self, TeamAction, TeamOutcome, TeamReport, sync};
 use crate::model::command::{Agreed, Command};
-use crate::model::policy::{Asking, Stdin};
+use crate::model::policy::{Asking, Background, Stdin};
 use crate::model::question::{self, Consent, Question};
 use crate::model::report::Report;
 use crate::rpc::Problem;
@@ -54,10 +55,10 @@ pub(super) async fn prepare(run: &mut Run, mut action: TeamAction) -> Result<(),
     let is_script = matches!(asking, Asking::Never | Asking::InShell(Stdin::Terminal));
     let is_room_of_script = is_script && matches!(action, TeamAction::Room { from: None, .. });
     let goes_unasked = is_unasked_in_shell || is_room_of_script;
-    if action.is_confirmed() || goes_unasked {
+    if action.has_yes() || goes_unasked {
         // After `--yes`, a chat shows only one warning: that `--keep` does not apply to the history from `--from`.
         let brings_history_with_keep = matches!(action, TeamAction::Room { keep: Some(_), from: Some(_), .. });
-        if run.policy().is_shell() || is_room_of_script || brings_history_with_keep {
+        if run.policy().warns_despite_yes || is_room_of_script || brings_history_with_keep {
             run.notice(question.text).await;
         }
         return perform(run, action).await;
@@ -71,7 +72,7 @@ pub(super) async fn prepare(run: &mut Run, mut action: TeamAction) -> Result<(),
 
 /// Asks whether a title is meant for the open room, and not for its private namesake.
 async fn ask_before_renaming(run: &mut Run, action: TeamAction, warning: String) -> Result<(), Problem> {
-    if !run.policy().has_dialogs() && !run.policy().is_shell() {
+    if !run.policy().takes_answers() {
         let why = format!("{warning}; to rename the open room, use `distchat team rename` in a shell");
         return Err(Problem::new("usage", why));
     }
@@ -145,7 +146,7 @@ async fn catch_up_for(run: &mut Run, action: &TeamAction) -> Result<(), Problem>
     }
     match action {
         TeamAction::Create { from: Some(source), .. } | TeamAction::Room { from: Some(source), .. }
-            if source.is_private() =>
+            if RoomKind::of(source).has_invitation() =>
         {
             catch_up_source(run, source).await?;
         }
@@ -254,8 +255,8 @@ pub(super) async fn perform(run: &mut Run, action: TeamAction) -> Result<(), Pro
     match &action {
         TeamAction::List => closed::list(run).await?,
         TeamAction::Log { .. } => warn_of_short_log(run).await,
-        // A chat needs no test: it gets the node's warning if the relay does not answer.
-        TeamAction::Via { team, .. } if run.policy().is_shell() => test_relay(run, team).await?,
+        // Otherwise the user sees the node's warning if the relay does not answer.
+        TeamAction::Via { team, .. } if !run.policy().shows_events => test_relay(run, team).await?,
         _ => {}
     }
     if let Some(undelivered) = sync::spread(&node, &action, waiting.for_team()).await? {
@@ -283,9 +284,12 @@ async fn test_relay(run: &mut Run, team: &str) -> Result<(), Problem> {
 /// Exports a team. That may take hours, so a chat and the page run it as a transfer, beside what the user does next.
 async fn export_team(run: &mut Run, request: ExportRequest) -> Result<(), Problem> {
     let policy = run.policy();
-    // In a terminal, each transfer belongs to a room. So a chat without a current room exports below, as a shell does.
-    let can_transfer = policy.has_buttons() || run.context.current.is_some();
-    if can_transfer && !policy.is_shell() {
+    let can_transfer = match policy.background {
+        Background::Never => false,
+        Background::InRoom => run.context.current.is_some(),
+        Background::Always => true,
+    };
+    if can_transfer {
         run.outcome.transfer = Some(FileAction::Export(request));
         return Ok(());
     }
@@ -295,7 +299,7 @@ async fn export_team(run: &mut Run, request: ExportRequest) -> Result<(), Proble
     let summary = loop {
         tokio::select! {
             summary = &mut exporting => break summary?,
-            Ok(()) = progress.changed(), if policy.is_shell() => {
+            Ok(()) = progress.changed(), if policy.shows_progress => {
                 let latest = *progress.borrow_and_update();
                 run.tell(Report::Exporting(latest)).await;
             }
@@ -323,8 +327,8 @@ async fn fetch_files(run: &mut Run, team: &str, keys: &[String]) -> Result<(), P
         return Ok(());
     }
     let names = team::files::names(&at_risk);
-    // A chat would show this only after the removal.
-    if run.policy().is_shell() {
+    // Otherwise this would be shown only after the removal.
+    if run.policy().shows_progress {
         run.notice(format!("downloading {names}; to remove at once, press Ctrl-C and leave out --fetch")).await;
     }
     let patience = run.policy().waiting.for_files();

@@ -4,6 +4,7 @@ use distchat_node::{AuthorId, Lifetime, Person, Post, RoomName, TeamError};
 
 use super::people;
 use super::run::Run;
+use crate::base::hints::Step;
 use crate::execute::profile;
 use crate::features::catch_up;
 use crate::features::private::invitees::Invitees;
@@ -12,6 +13,7 @@ use crate::features::team::private::{self, PrivateRoom};
 use crate::features::team::report::{name, names};
 use crate::features::team::{TeamReport, groups, lookup, newcomers, sync, team_of, titles};
 use crate::model::command::{Agreed, Command};
+use crate::model::policy::WaitPolicy;
 use crate::model::question::{Consent, Question};
 use crate::model::report::Report;
 use crate::rpc::Problem;
@@ -72,11 +74,10 @@ async fn create_with(
     let shown = created.shown();
     let text = if !added.is_empty() {
         format!("you are in the private room {shown}, with {}", names(&added))
-    } else if run.policy().is_shell() {
-        let typed = lookup::name_to_type(&created.team, &created.details);
-        format!("only you are in the private room {shown}; `distchat invite {typed} WHO` adds colleagues")
     } else {
-        format!("only you are in the private room {shown}; `/invite WHO` adds colleagues")
+        let typed = lookup::name_to_type(&created.team, &created.details);
+        let add = run.policy().hints.word(Step::AddColleagues { room: typed.as_str() });
+        format!("only you are in the private room {shown}; {add} adds colleagues")
     };
     run.tell(Report::Team(TeamReport::PrivateRoomCreated { room, text }.into())).await;
     if let Some(lifetime) = lifetime {
@@ -125,8 +126,8 @@ fn refuse_group(run: &Run, target: &PrivateRoom) -> Result<(), Problem> {
     if !target.details.is_group {
         return Ok(());
     }
-    let command = if run.policy().is_shell() { "distchat send dm/WHO,WHO" } else { "/msg WHO,WHO" };
-    let why = format!("the people in a group message stay the same: `{command}` begins one with other people");
+    let write = run.policy().hints.word(Step::WriteToGroup);
+    let why = format!("the people in a group message stay the same: {write} begins one with other people");
     Err(Problem::new("team-room", why))
 }
 
@@ -163,7 +164,8 @@ pub(super) async fn deliver_before_leaving(run: &mut Run, target: &PrivateRoom) 
 /// Gets the room to those who were added, or says that they have to wait.
 async fn deliver(run: &mut Run, target: &PrivateRoom, added: &[Person]) -> Result<(), Problem> {
     let node = run.node();
-    let waiting = if run.policy().is_shell() {
+    let waits_to_the_end = matches!(run.policy().waiting, WaitPolicy::ToTheEnd { .. });
+    let waiting = if waits_to_the_end {
         let patience = run.policy().waiting.for_team();
         Box::pin(newcomers::deliver(&node, &target.details.room, added, patience)).await?
     } else {
@@ -183,7 +185,7 @@ async fn deliver(run: &mut Run, target: &PrivateRoom, added: &[Person]) -> Resul
 }
 
 /// Nobody can be removed from the room alone, so this offers a fresh room without them.
-pub(super) async fn remove(run: &mut Run, target: PrivateRoom, who: &[String], confirmed: bool) -> Result<(), Problem> {
+pub(super) async fn remove(run: &mut Run, target: PrivateRoom, who: &[String], yes: bool) -> Result<(), Problem> {
     let node = run.node();
     let policy = run.policy();
     refuse_group(run, &target)?;
@@ -217,11 +219,11 @@ pub(super) async fn remove(run: &mut Run, target: PrivateRoom, who: &[String], c
     let authors: Vec<AuthorId> = staying.iter().map(|person| person.author).collect();
     let old_title = target.team.titles.get(&room).unwrap_or(&target.details.label);
     let title = titles::without(old_title, &without);
-    if confirmed {
+    if yes {
         run.notice(text).await;
         return create_fresh(run, authors, title).await;
     }
-    if !policy.has_dialogs() && !policy.is_shell() {
+    if !policy.takes_answers() {
         return Err(Problem::new("usage", format!("{text} Nothing was done: add `yes` to create the new room.")));
     }
     let consent = Consent::RequiredInTime { fallback: "nothing is changed" };

@@ -5,9 +5,9 @@
 
 use distchat_node::RoomName;
 
+use crate::base::room_kind::RoomKind;
 use crate::execute::slash::{self, Slash};
 use crate::features::private::secret;
-use crate::features::team::unlisted::may_be_private;
 
 /// Where lines come from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,7 +36,8 @@ pub fn is_attempt(line: &str, current: Option<&RoomName>, origin: LineOrigin) ->
         Some("/accept") => origin != LineOrigin::Script || secret::is_meant(line),
         // A confirmed removal enters the new room. Outside of a team, a script may rely on going on after a failure.
         Some("/remove") => {
-            let is_guarded = origin != LineOrigin::Script || current.is_some_and(may_be_private);
+            let is_guarded =
+                origin != LineOrigin::Script || current.is_some_and(|room| RoomKind::of(room).is_unlisted());
             is_guarded && words.next_back().is_some_and(|last| last == "yes")
         }
         Some("/msg") => {

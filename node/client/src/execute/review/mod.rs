@@ -6,6 +6,7 @@ pub mod typed;
 use distchat_node::RoomName;
 
 use super::slash::room_name;
+use crate::base::room_kind::RoomKind;
 use crate::features::team::rooms::TeamRooms;
 use crate::model::command::Command;
 use crate::model::question::{Question, about_moved_room, readers, switch};
@@ -43,6 +44,6 @@ pub async fn about_line(
         let public_join = readers::PublicJoin::of(command, room, &open, &teams)?;
         return is_typed.then(|| public_join.question(line));
     }
-    let room = room.filter(|room| room.is_private())?;
+    let room = room.filter(|room| RoomKind::of(room).has_invitation())?;
     about_moved_room(node, line, command, room).await
 }

@@ -2,10 +2,11 @@
 
 use distchat_node::{LinkCode, Post, RoomName};
 
+use crate::base::room_kind::RoomKind;
 use crate::execute::slash::{self, ParsedLine};
 use crate::features::private::{PrivateAction, secret};
 use crate::model::command::Command;
-use crate::model::question::{Question, audience};
+use crate::model::question::Question;
 
 /// Returns the question about a line, if it needs one. `command` is what the line would do, unless it is invalid.
 pub fn check(line: &str, command: Option<&Command>, room: Option<&RoomName>) -> Option<Question> {
@@ -17,9 +18,9 @@ pub fn check(line: &str, command: Option<&Command>, room: Option<&RoomName>) -> 
         .or_else(|| later_command(line, command?))
         .or_else(|| later_lines(command?))?;
     Some(match (command, room) {
-        (Some(command), Some(room)) if is_published(command) => {
-            question.answer(format!("send it anyway, to {}", audience(room)), command.clone()).holding(line)
-        }
+        (Some(command), Some(room)) if is_published(command) => question
+            .answer(format!("send it anyway, to {}", RoomKind::of(room).audience(room)), command.clone())
+            .holding(line),
         _ => question.holding(line),
     })
 }
@@ -27,13 +28,13 @@ pub fn check(line: &str, command: Option<&Command>, room: Option<&RoomName>) -> 
 /// Returns the warning for a script, whose line takes effect.
 pub fn warning(line: &str, command: &Command, room: &RoomName) -> Option<String> {
     if stray_command(command).or_else(|| garbled_command(line, command)).is_some() {
-        return Some(format!("this is not a command, so it goes to {}", audience(room)));
+        return Some(format!("this is not a command, so it goes to {}", RoomKind::of(room).audience(room)));
     }
     let has_invitation = secret::find(line).is_some();
     if relay_address(line, command).is_some() && !has_invitation {
         return Some(format!(
             "this message has a relay's address in it, and goes to {}; `/via` sets one",
-            audience(room)
+            RoomKind::of(room).audience(room)
         ));
     }
     if !has_invitation || !is_published(command) {
@@ -41,7 +42,7 @@ pub fn warning(line: &str, command: &Command, room: &RoomName) -> Option<String>
     }
     Some(format!(
         "this message has an invitation in it, and goes to {}; `/accept` joins with an invitation",
-        audience(room)
+        RoomKind::of(room).audience(room)
     ))
 }
 

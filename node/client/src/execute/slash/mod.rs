@@ -138,11 +138,11 @@ pub const COMMANDS: &[Slash] = &[
     }),
     slash("/remove WHO", "remove somebody: shows who stays; add `yes` to do it", |arg| {
         let mut who: Vec<String> = arg.required("a name or a key")?.split_whitespace().map(Into::into).collect();
-        let confirmed = who.len() > 1 && who.last().is_some_and(|last| last == "yes");
-        if confirmed {
+        let yes = who.len() > 1 && who.last().is_some_and(|last| last == "yes");
+        if yes {
             who.pop();
         }
-        Ok(Command::Private(PrivateAction::Remove { who, confirmed }))
+        Ok(Command::Private(PrivateAction::Remove { who, yes }))
     }),
     slash("/move LABEL", "move to a new private room; add with or without WHO", |arg| {
         Moving::parse(arg.required("a label")?).map(|moving| Command::Private(PrivateAction::Move(moving)))

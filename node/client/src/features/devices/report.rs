@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use crate::base::clock::{self, Clock};
 use crate::base::escape::visible;
-use crate::base::hints::CHAT_PREFIX;
+use crate::base::hints::Hints;
 
 #[derive(Clone, Debug)]
 pub enum DeviceReport {
@@ -40,9 +40,9 @@ pub enum DeviceReport {
 
 impl DeviceReport {
     /// Returns rows of data, and a notice. The rows are escaped; the caller must escape the notice.
-    /// `prefix` stands before a command's name.
-    pub fn text(&self, prefix: &str, clock: &Clock) -> (Vec<String>, Option<String>) {
-        let is_in_chat = prefix == CHAT_PREFIX;
+    pub fn text(&self, hints: Hints, clock: &Clock) -> (Vec<String>, Option<String>) {
+        let prefix = hints.prefix();
+        let is_in_chat = hints != Hints::Shell;
         let (rows, notice) = match self {
             Self::List(devices) => {
                 let notice = match devices.iter().find(|device| device.kind == DeviceKind::Clone) {

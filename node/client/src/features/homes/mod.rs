@@ -9,6 +9,7 @@ pub mod report;
 use distchat_node::{AuthorId, HeldPeer, HomeError, Homes, RoomName};
 
 use self::report::HomeReport;
+use crate::base::hints::Hints;
 use crate::features::private::people::{self, Scope};
 use crate::rpc::{Client, Problem};
 
@@ -16,7 +17,7 @@ use crate::rpc::{Client, Problem};
 pub enum HomeAction {
     /// Make this network a home. A person is asked first, unless they have `confirmed`.
     Add {
-        confirmed: bool,
+        yes: bool,
     },
     List,
     /// Drop the home with this number in the list, which begins at 1. Without a number, drop the current network.
@@ -32,8 +33,8 @@ impl HomeAction {
     pub fn parse(text: &str) -> Result<Self, String> {
         let text = text.to_lowercase();
         Ok(match text.split_whitespace().collect::<Vec<_>>()[..] {
-            [] => Self::Add { confirmed: false },
-            ["yes"] => Self::Add { confirmed: true },
+            [] => Self::Add { yes: false },
+            ["yes"] => Self::Add { yes: true },
             ["list"] => Self::List,
             ["drop"] => Self::Drop(None),
             ["drop", number] => Self::Drop(Some(number.parse().map_err(|_| "`/here list` shows the numbers")?)),
@@ -45,8 +46,13 @@ impl HomeAction {
 }
 
 /// Carries out an action for the room `current`.
-pub async fn run(node: &Client, current: Option<&RoomName>, action: HomeAction) -> Result<HomeReport, Problem> {
-    let room = || current.cloned().ok_or_else(Problem::no_room);
+pub async fn run(
+    node: &Client,
+    current: Option<&RoomName>,
+    action: HomeAction,
+    hints: Hints,
+) -> Result<HomeReport, Problem> {
+    let room = || current.cloned().ok_or_else(|| Problem::no_room(hints));
     Ok(match action {
         HomeAction::Guard(on) => {
             node.set_home_guard(on).await?;

@@ -4,7 +4,7 @@ use distchat_node::{AuthorId, HeldPeer, HomeGuard, Homes, NetworkId, RoomName};
 use serde_json::{Value, json};
 
 use crate::base::escape::visible;
-use crate::base::hints::CHAT_PREFIX;
+use crate::base::hints::Hints;
 use crate::base::wording::Wording;
 use crate::features::private::report::person;
 
@@ -23,10 +23,9 @@ pub enum HomeReport {
 
 impl HomeReport {
     /// Returns rows of data, and a notice. The rows are escaped; the caller must escape the notice.
-    /// `prefix` stands before a command's name.
-    pub fn text(&self, prefix: &str, wording: Wording) -> (Vec<String>, Option<String>) {
+    pub fn text(&self, hints: Hints, wording: Wording) -> (Vec<String>, Option<String>) {
         let notice = match self {
-            Self::Held(peer) => format!("{}; {}", held(peer), remedy(peer, prefix)),
+            Self::Held(peer) => format!("{}; {}", held(peer), remedy(peer, hints)),
             Self::List { homes: Homes { room, homes, here, .. }, held, guard } => {
                 let mark = |home: &NetworkId| if here.iter().any(|here| here.matches(home)) { ", here" } else { "" };
                 let homes_rows = (1..).zip(homes).map(|(number, home)| format!("{number}  {home}{}", mark(home)));
@@ -103,10 +102,11 @@ fn held(peer: &HeldPeer) -> String {
 }
 
 /// Says how a held peer is let in.
-pub fn remedy(peer: &HeldPeer, prefix: &str) -> String {
+pub fn remedy(peer: &HeldPeer, hints: Hints) -> String {
+    let prefix = hints.prefix();
     let room = &peer.room;
     let key = peer.person.author.short();
-    let is_in_chat = prefix == CHAT_PREFIX;
+    let is_in_chat = hints != Hints::Shell;
     let admit =
         if is_in_chat { format!("in {room}, `/admit {key}`") } else { format!("`{prefix}here {room} --admit {key}`") };
     let here = if is_in_chat { "/here".to_owned() } else { format!("{prefix}here {room}") };

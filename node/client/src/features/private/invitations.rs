@@ -4,6 +4,7 @@ use distchat_node::{Contact, Invitation, Move, PrivateError, RoomName, Secret, S
 
 use super::report::PrivateReport;
 use super::{MIN_KEY_DIGITS, allow, is_key, requests};
+use crate::base::room_kind::RoomKind;
 use crate::rpc::{Client, Problem};
 
 /// Accepts what `which` selects. Of one person's invitations, that is the newest.
@@ -174,7 +175,10 @@ async fn select(
             None
         }
         // The alias of a private room cannot be a person.
-        Some(which) if RoomName::parse_local(which).is_ok_and(|name| name.is_alias() && name.is_private()) => {
+        Some(which)
+            if RoomName::parse_local(which)
+                .is_ok_and(|name| name.is_alias() && RoomKind::of(&name).has_invitation()) =>
+        {
             let why = "you have no invitation to this room: it has not come yet, you have accepted or declined it, or you \
                  have blocked its sender. `contacts` lists your invitations, and a member can `invite` you again";
             return Err(Problem::new(PrivateError::Invitation.code(), why));

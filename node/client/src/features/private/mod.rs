@@ -27,6 +27,8 @@ use self::report::PrivateReport;
 use self::via::report::RelayReport;
 use self::via::{RelaySource, Via};
 use crate::base::clock;
+use crate::base::hints::Hints;
+use crate::base::room_kind::RoomKind;
 pub use crate::rpc::MEMBERS;
 use crate::rpc::{Client, Problem};
 
@@ -50,7 +52,7 @@ pub enum PrivateAction {
     Decline(Option<Secret<String>>),
     Remove {
         who: Vec<String>,
-        confirmed: bool,
+        yes: bool,
     },
     Move(Moving),
     /// Stay in the room, although others have moved on.
@@ -149,8 +151,8 @@ fn is_key(text: &str) -> bool {
     text.len() >= MIN_KEY_DIGITS && text.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 
-/// Returns what a user who has joined a room, or has invited to one, should know. `prefix` stands before a command's name.
-pub(crate) async fn after_joining(node: &Client, reports: &[PrivateReport], prefix: &str) -> Vec<String> {
+/// Returns what a user who has joined a room, or has invited to one, should know.
+pub(crate) async fn after_joining(node: &Client, reports: &[PrivateReport], hints: Hints) -> Vec<String> {
     for report in reports {
         if let PrivateReport::Invitation { room, .. } | PrivateReport::InvitationSent { room, .. } = report {
             return match roll::earlier_messages(node, room).await {
@@ -173,7 +175,7 @@ pub(crate) async fn after_joining(node: &Client, reports: &[PrivateReport], pref
     }
     notices.extend(alias_warning(node, room).await);
     if let Some(invitation) = other_invitation
-        && let (_rows, Some(text)) = PrivateReport::Invited(invitation.into()).text(prefix)
+        && let (_rows, Some(text)) = PrivateReport::Invited(invitation.into()).text(hints)
     {
         notices.push(format!("still waiting: {text}"));
     }
@@ -221,7 +223,7 @@ pub async fn retired(node: &Client) -> Vec<(Contact, Vec<AuthorId>)> {
 /// Returns a retired key that can read an open private room.
 pub(crate) async fn retired_reader(node: &Client, room: &RoomName) -> Option<AuthorId> {
     let retirements = node.retirements().await.ok()?;
-    if !room.is_private() || retirements.is_empty() || node.room_info(room).is_none() {
+    if !RoomKind::of(room).has_invitation() || retirements.is_empty() || node.room_info(room).is_none() {
         return None;
     }
     // Only a member knows who is in a team now.

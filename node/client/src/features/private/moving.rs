@@ -5,6 +5,7 @@ use std::time::Duration;
 use distchat_node::{PrivateError, RoomName};
 
 use super::roll::Roll;
+use crate::base::room_kind::RoomKind;
 use crate::rpc::{Client, Problem};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -13,15 +14,15 @@ pub struct Moving {
     /// Names or keys. `None` stands for all members.
     pub with: Option<Vec<String>>,
     pub without: Vec<String>,
-    pub confirmed: bool,
+    pub yes: bool,
 }
 
 impl Moving {
     /// Parses what follows `/move`.
     pub fn parse(text: &str) -> Result<Self, String> {
         let mut words: Vec<&str> = text.split([' ', '\t', ',']).filter(|word| !word.is_empty()).collect();
-        let confirmed = words.len() > 1 && words.last() == Some(&"yes");
-        if confirmed {
+        let yes = words.len() > 1 && words.last() == Some(&"yes");
+        if yes {
             words.pop();
         }
         let names = |words: &[&str]| words.iter().map(|word| (*word).to_owned()).collect();
@@ -31,7 +32,7 @@ impl Moving {
             [label, "without", who @ ..] if !who.is_empty() => (label, None, names(who)),
             _ => return Err("write /move LABEL, /move LABEL with WHO, or /move LABEL without WHO".to_owned()),
         };
-        Ok(Self { label: RoomName::parse_local(label).map_err(|error| error.to_string())?, with, without, confirmed })
+        Ok(Self { label: RoomName::parse_local(label).map_err(|error| error.to_string())?, with, without, yes })
     }
 
     /// Checks that `room` can be moved, and that the new label is valid. Then lets the room catch up, so that its newest
@@ -42,7 +43,7 @@ impl Moving {
         room: &RoomName,
         first_peer_timeout: Duration,
     ) -> Result<Option<String>, Problem> {
-        if room.is_conversation() {
+        if matches!(RoomKind::of(room), RoomKind::Conversation | RoomKind::Notes) {
             return Err(Problem::new(
                 "not-private",
                 "direct messages cannot be moved: `private LABEL` makes a new room",
@@ -75,8 +76,8 @@ mod tests {
     #[test]
     fn stray_word_moves_nobody() {
         let parsed = Moving::parse("team without bot, eve yes").unwrap();
-        assert_eq!((parsed.with, parsed.without, parsed.confirmed), (None, vec!["bot".into(), "eve".into()], true));
-        assert!(!Moving::parse("yes").unwrap().confirmed);
+        assert_eq!((parsed.with, parsed.without, parsed.yes), (None, vec!["bot".into(), "eve".into()], true));
+        assert!(!Moving::parse("yes").unwrap().yes);
         for text in ["team bot yes", "team with yes", "team without", "without bot", "without yes"] {
             assert!(Moving::parse(text).is_err(), "{text}");
         }

@@ -9,10 +9,11 @@ use serde_json::{Value, json};
 use super::secret;
 use super::via::report::RelayReport;
 use crate::base::escape::visible;
-use crate::base::hints::CHAT_PREFIX;
+use crate::base::hints::{Hints, Step};
 use crate::base::names::name;
+use crate::base::room_kind::RoomKind;
 use crate::base::wording::Wording;
-use crate::features::team::unlisted::{is_to_group, may_be_private};
+use crate::features::team::unlisted::is_to_group;
 
 /// How many invited members a notice names.
 const MAX_NAMED: usize = 30;
@@ -112,13 +113,12 @@ pub enum PrivateReport {
 
 impl PrivateReport {
     /// Returns rows of data, and a notice. The rows are escaped; the caller must escape the notice.
-    /// `prefix` stands before a command's name.
-    pub fn text(&self, prefix: &str) -> (Vec<String>, Option<String>) {
-        self.text_in(prefix, Wording::Plain)
+    pub fn text(&self, hints: Hints) -> (Vec<String>, Option<String>) {
+        self.text_in(hints, Wording::Plain)
     }
 
-    pub(crate) fn text_in(&self, prefix: &str, wording: Wording) -> (Vec<String>, Option<String>) {
-        (self.rows(wording).iter().map(|row| visible(row).into_owned()).collect(), self.notice(prefix))
+    pub(crate) fn text_in(&self, hints: Hints, wording: Wording) -> (Vec<String>, Option<String>) {
+        (self.rows(wording).iter().map(|row| visible(row).into_owned()).collect(), self.notice(hints))
     }
 
     fn rows(&self, wording: Wording) -> Vec<String> {
@@ -152,18 +152,24 @@ impl PrivateReport {
         }
     }
 
-    fn notice(&self, prefix: &str) -> Option<String> {
+    fn notice(&self, hints: Hints) -> Option<String> {
+        let prefix = hints.prefix();
         Some(match self {
-            Self::Joined(room) if may_be_private(room) => {
-                format!("you are in {room}; `{prefix}team` shows who can read it")
-            }
-            Self::Joined(room) if room.team().is_some() => {
-                format!("you are in {room}, which the whole team can read; `{prefix}team` lists its rooms")
-            }
-            Self::Joined(room) => format!("you are in the private room {room}; `{prefix}invite` lets others in"),
+            Self::Joined(room) => match RoomKind::of(room) {
+                RoomKind::TeamPrivate | RoomKind::Group => {
+                    format!("you are in {room}; `{prefix}team` shows who can read it")
+                }
+                RoomKind::TeamOpen => {
+                    format!("you are in {room}, which the whole team can read; `{prefix}team` lists its rooms")
+                }
+                _ => format!("you are in the private room {room}; {} lets others in", hints.word(Step::Invite)),
+            },
             Self::Invitation { room, lifetime, .. } => {
                 let keeps = lifetime_clause(*lifetime, Wording::Plain);
-                format!("whoever has this can read all of {room}{keeps}, for good; they join with `{prefix}accept`")
+                format!(
+                    "whoever has this can read all of {room}{keeps}, for good; they join with {}",
+                    hints.word(Step::Accept)
+                )
             }
             Self::InvitationSent { room, to } => format!("{} is invited to {room}", who(to)),
             Self::Invited(invitation) => {
@@ -193,7 +199,7 @@ impl PrivateReport {
                 let hint = if doubt.is_empty() {
                     String::new()
                 } else {
-                    rebind_hint(prefix, nick(contact), &contact.author.short())
+                    rebind_hint(hints, nick(contact), &contact.author.short())
                 };
                 let choices = format!("answer there, `{prefix}accept {word}` or `{prefix}block {word}`");
                 format!("{} writes to you for the first time{doubt}: {choices}{hint}", who(contact))
@@ -201,8 +207,8 @@ impl PrivateReport {
             Self::Doubt { contact, name, new_keys } => {
                 let hint = match &new_keys[..] {
                     [] => String::new(),
-                    [key] => rebind_hint(prefix, name, &key.short()),
-                    _ => rebind_hint(prefix, name, "KEY"),
+                    [key] => rebind_hint(hints, name, &key.short()),
+                    _ => rebind_hint(hints, name, "KEY"),
                 };
                 format!("this goes to {}, {}{}{hint}", who(contact), trust(contact.trust), namesakes(contact))
             }
@@ -211,8 +217,9 @@ impl PrivateReport {
                 let key = contact.author.short();
                 let old = old.as_ref().map(|old| format!("; your earlier messages are in {old}")).unwrap_or_default();
                 format!(
-                    "you now use {name}'s new key {key}, {}: `{prefix}verify {name}` checks that it is theirs{old}",
-                    trust(contact.trust)
+                    "you now use {name}'s new key {key}, {}: {} checks that it is theirs{old}",
+                    trust(contact.trust),
+                    hints.word(Step::Verify { name })
                 )
             }
             Self::Code { contact, .. } => {
@@ -229,11 +236,11 @@ impl PrivateReport {
             }
             Self::Retired { contact, offered } => {
                 let key = if let [key] = offered[..] { key.short() } else { "KEY".to_owned() };
-                format!("{}{}", retired(contact, offered), rebind_hint(prefix, nick(contact), &key))
+                format!("{}{}", retired(contact, offered), rebind_hint(hints, nick(contact), &key))
             }
             Self::Remaining { members, .. } if members.is_empty() => return None,
             Self::Remaining { .. } => "check that the removed person is not in this list under another name".to_owned(),
-            Self::Moving { .. } if prefix == CHAT_PREFIX => {
+            Self::Moving { .. } if hints != Hints::Shell => {
                 "`with WHO` or `without WHO` chooses others; `yes` at the end moves".to_owned()
             }
             Self::Moving { .. } => "--with WHO or --without WHO chooses others".to_owned(),
@@ -245,10 +252,10 @@ impl PrivateReport {
                 let names = list(members.iter().map(|member| named(member.author, Some(&member.nick))));
                 format!("invited to the new {room}: {names}; they use the old room until they accept")
             }
-            Self::MovedOn(moved) => format!("{}; {}", moved_on(moved), after_move(moved, prefix)),
+            Self::MovedOn(moved) => format!("{}; {}", moved_on(moved), after_move(moved, hints)),
             Self::Excluded(all) => format!("not invited: {}", list(all.iter().map(excluded))),
             Self::Awaited(Succession { room, earlier, awaited, .. }) => {
-                let dismiss = if prefix == CHAT_PREFIX {
+                let dismiss = if hints != Hints::Shell {
                     format!("`/dismiss` in {earlier}")
                 } else {
                     format!("`{prefix}dismiss {earlier}`")
@@ -256,7 +263,7 @@ impl PrivateReport {
                 format!("not in the new {room} yet: {}; {dismiss} stops waiting", list(awaited.iter().map(person)))
             }
             Self::Unawaited(room) => format!("you no longer wait for those in {room}; their invitations stay valid"),
-            Self::Relay(relay) => relay.notice(prefix),
+            Self::Relay(relay) => relay.notice(hints),
             Self::Dismissed(room) => format!("you stay in {room}, with everybody who has been in it"),
             Self::Replaced { room, old } if room.is_conversation() => {
                 format!("{room} now goes to a new key; your earlier messages are in {old}")
@@ -395,7 +402,8 @@ pub fn retired(contact: &Contact, offered: &[AuthorId]) -> String {
     format!("{} has replaced their key, and the old one gets no more messages. {offer}", who(contact))
 }
 
-fn rebind_hint(prefix: &str, name: &str, key: &str) -> String {
+fn rebind_hint(hints: Hints, name: &str, key: &str) -> String {
+    let prefix = hints.prefix();
     format!(". If {name} has told you of a new key, `{prefix}rebind {name} {key}` uses it")
 }
 
@@ -483,8 +491,9 @@ fn relay_clause(relay: Option<&str>) -> String {
 }
 
 /// Says what can be done about a move.
-pub fn after_move(moved: &Move, prefix: &str) -> String {
-    let dismiss = if prefix == CHAT_PREFIX { "/dismiss".to_owned() } else { format!("{prefix}dismiss {}", moved.room) };
+pub fn after_move(moved: &Move, hints: Hints) -> String {
+    let prefix = hints.prefix();
+    let dismiss = if hints != Hints::Shell { "/dismiss".to_owned() } else { format!("{prefix}dismiss {}", moved.room) };
     match moved.invitation {
         Some(key) => {
             format!("`{prefix}accept {}` joins the new room, and `{dismiss}` stays in this one", key.id.short())

@@ -4,6 +4,7 @@ use distchat_node::{AuthorId, Exclusion, Member, RoomName};
 
 use super::people::{self, Scope};
 use super::report::PrivateReport;
+use crate::base::room_kind::RoomKind;
 use crate::rpc::{Client, MEMBERS, Problem};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -102,7 +103,8 @@ async fn was_member(node: &Client, room: &RoomName, who: &str) -> bool {
 
 /// Returns the rooms whose messages this one shows. A node of an older release cannot say.
 pub(crate) async fn earlier_rooms(node: &Client, room: &RoomName) -> Vec<RoomName> {
-    let all = if room.is_private() { node.successions().await.unwrap_or_default() } else { Vec::new() };
+    let all =
+        if RoomKind::of(room).has_invitation() { node.successions().await.unwrap_or_default() } else { Vec::new() };
     all.into_iter().filter(|succession| succession.room == *room).map(|succession| succession.earlier).collect()
 }
 

@@ -256,7 +256,7 @@ impl TeamAction {
     }
 
     /// Whether the user has given `--yes`.
-    pub(crate) fn is_confirmed(&self) -> bool {
+    pub(crate) fn has_yes(&self) -> bool {
         match self {
             Self::Create { yes, .. }
             | Self::Room { yes, .. }

@@ -10,7 +10,7 @@ use tokio::time::{Instant, timeout_at};
 
 use super::report::{self, names};
 use super::{groups, joining, sync, titles};
-use crate::features::team::unlisted::may_be_private;
+use crate::base::room_kind::RoomKind;
 use crate::rpc::{Client, Problem};
 
 /// How long an invitation may take to arrive from a colleague who is online.
@@ -111,7 +111,7 @@ pub async fn resolve_argument(
     }
     let mut found = resolve(node, typed, purpose).await;
     let Some(team) = typed.team() else { return found };
-    let is_short_name = found.as_ref().is_ok_and(|room| room != typed && may_be_private(room));
+    let is_short_name = found.as_ref().is_ok_and(|room| room != typed && RoomKind::of(room).is_unlisted());
     if is_short_name && purpose == Purpose::PersonWrites {
         // Meanwhile, a member may have begun a room of the same name without somebody.
         Box::pin(sync::catch_up_all(node, patience)).await?;
@@ -131,7 +131,7 @@ pub async fn resolve_argument(
         return found;
     }
     Box::pin(sync::catch_up_private_rooms(node, patience)).await?;
-    let limit = if may_be_private(typed) { INVITATION_WAIT } else { SHORT_NAME_WAIT };
+    let limit = if RoomKind::of(typed).is_unlisted() { INVITATION_WAIT } else { SHORT_NAME_WAIT };
     wait_for_room(node, typed, purpose, patience.min(limit)).await
 }
 

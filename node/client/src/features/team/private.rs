@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use distchat_node::{AuthorId, Person, PrivateTeamRoom, RoomName, Team};
 
 use super::report::name;
+use crate::base::room_kind::RoomKind;
 use crate::features::private::{invitees, people};
-use crate::features::team::unlisted::may_be_private;
 use crate::rpc::{Client, Problem};
 
 /// A private room or a group message, with its team.
@@ -18,7 +18,7 @@ pub(crate) struct PrivateRoom {
 impl PrivateRoom {
     /// Returns `None` for any other room.
     pub(crate) async fn find(node: &Client, room: &RoomName) -> Result<Option<Self>, Problem> {
-        if !may_be_private(room) {
+        if !RoomKind::of(room).is_unlisted() {
             return Ok(None);
         }
         let team = node.team(super::team_of(room)?).await?;

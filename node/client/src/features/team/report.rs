@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::lookup;
 use crate::base::clock::{self, Clock};
 use crate::base::escape::visible;
-use crate::base::hints::SHELL_PREFIX;
+use crate::base::hints::{Hints, Step};
 use crate::base::wording::Wording;
 
 #[derive(Clone, Debug)]
@@ -69,8 +69,8 @@ pub enum TeamReport {
 
 impl TeamReport {
     /// Returns rows of data, and a notice. The rows are escaped; the caller must escape the notice.
-    /// `prefix` stands before a command's name.
-    pub fn text(&self, prefix: &str, clock: &Clock, wording: Wording) -> (Vec<String>, Option<String>) {
+    pub fn text(&self, hints: Hints, clock: &Clock, wording: Wording) -> (Vec<String>, Option<String>) {
+        let prefix = hints.prefix();
         let notice = |text| (Vec::new(), Some(text));
         let (rows, notice): (Vec<String>, _) = match self {
             Self::List(teams) if teams.is_empty() => {
@@ -98,12 +98,14 @@ impl TeamReport {
             }
             Self::Relay(Team { relay: Some(relay), .. }) => (vec![relay.clone()], None),
             Self::Invitation { team, id, text } => {
+                let verb = if hints == Hints::Controls { "use" } else { "run" };
+                let accept = format!("{verb} {}", hints.word(Step::Accept));
                 let cancel =
                     id.map(|id| format!("; `{prefix}team cancel {team} {}` ends it", id.short())).unwrap_or_default();
                 (
                     vec![text.expose().clone()],
                     Some(format!(
-                        "with this, one person can join {team} within a week, and read all its history: they run `{prefix}accept`{cancel}"
+                        "with this, one person can join {team} within a week, and read all its history: they {accept}{cancel}"
                     )),
                 )
             }
@@ -121,7 +123,7 @@ impl TeamReport {
                 notice(format!("you removed {} from {team}{still}", name(person)))
             }
             // A script needs the local name to post there.
-            Self::PrivateRoomCreated { room, text } if prefix == SHELL_PREFIX && wording == Wording::Released => {
+            Self::PrivateRoomCreated { room, text } if hints == Hints::Shell && wording == Wording::Released => {
                 (vec![room.to_string()], Some(text.clone()))
             }
             Self::PrivateRoomCreated { text, .. }

@@ -7,7 +7,7 @@ use distchat_node::{PrivateTeamRoom, RoomName, Team, TeamStanding};
 use super::lookup::{self, Clash};
 use super::titles::Titles;
 use crate::base::escape::visible;
-use crate::features::team::unlisted::{is_group_name, may_be_private};
+use crate::base::room_kind::{self, RoomKind};
 use crate::rpc::Client;
 
 /// With one of these, a notice begins to quote a user's text, or names its sender.
@@ -88,32 +88,28 @@ impl TeamRooms {
         self.can_create_private
     }
 
-    /// Whether a room is known to be a team's private room. A group message is none.
-    pub fn is_private(&self, room: &RoomName) -> bool {
-        matches!(self.private.get(room), Some(PrivateName::Room { .. }))
-    }
-
-    pub fn is_group(&self, room: &RoomName) -> bool {
-        matches!(self.private.get(room), Some(PrivateName::Group { .. }))
-    }
-
-    /// Whether a room is a private one or a group message, or looks like one that has arrived since the teams were read.
-    pub fn is_unlisted(&self, room: &RoomName) -> bool {
-        may_be_private(room) && !self.listed.contains(room)
+    /// A room that has arrived since the teams were read is judged by its name.
+    pub fn kind(&self, room: &RoomName) -> RoomKind {
+        match self.private.get(room) {
+            Some(PrivateName::Room { .. }) => RoomKind::TeamPrivate,
+            Some(PrivateName::Group { .. }) => RoomKind::Group,
+            None if self.listed.contains(room) => RoomKind::TeamOpen,
+            None => RoomKind::of(room),
+        }
     }
 
     /// Returns what a chat calls a room. Not yet escaped.
     pub fn shown<'a>(&'a self, room: &'a RoomName) -> &'a str {
         match self.private.get(room) {
             Some(PrivateName::Group { shown }) => shown.as_str(),
-            None if self.is_unlisted(room) => without_digits(room),
+            None if self.kind(room).is_unlisted() => provisional_title(room),
             _ => self.titles.shown(room),
         }
     }
 
     /// Like [`Titles::with_name`], but a private room's title stands alone.
     pub fn with_name(&self, room: &RoomName) -> String {
-        if self.is_unlisted(room) { self.shown(room).to_owned() } else { self.titles.with_name(room) }
+        if self.kind(room).is_unlisted() { self.shown(room).to_owned() } else { self.titles.with_name(room) }
     }
 
     /// Returns the name to type for a room. A group message has none: it is opened by naming its people.
@@ -169,10 +165,11 @@ impl TeamRooms {
 }
 
 /// Returns what a private room or a group message is called until its title is known.
-fn without_digits(room: &RoomName) -> &str {
-    let name = room.as_str();
-    let short_name = name.rsplit_once('-').map_or(name, |(start, _)| start);
-    if is_group_name(room) { "a group message" } else { short_name }
+fn provisional_title(room: &RoomName) -> &str {
+    if RoomKind::of(room) == RoomKind::Group {
+        return "a group message";
+    }
+    room_kind::without_digits(room.as_str()).unwrap_or(room.as_str())
 }
 
 #[cfg(test)]

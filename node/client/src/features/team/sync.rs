@@ -8,8 +8,8 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::report::names;
 use super::{TeamAction, TeamReport};
+use crate::base::room_kind::RoomKind;
 use crate::features::private::via::mailbox;
-use crate::features::team::unlisted::may_be_private;
 use crate::rpc::{Client, Problem};
 
 const POLL: Duration = Duration::from_millis(40);
@@ -122,7 +122,7 @@ fn is_invitation_in_transit(node: &Client, teams: &[Team]) -> bool {
 }
 
 fn is_new_private_room(room: &RoomInfo) -> bool {
-    room.messages == 0 && may_be_private(&room.name)
+    room.messages == 0 && RoomKind::of(&room.name).is_unlisted()
 }
 
 /// Waits until the team's rooms are in sync, and returns whether they are.

@@ -165,7 +165,7 @@ fn is_any_here(peers: &[HeldPeer]) -> bool {
 
 fn trust_network(room: &RoomName) -> Answer {
     let label = format!("trust everybody on this network in {room}");
-    Answer::to_alert(label, Command::Home(HomeAction::Add { confirmed: true })).typed_as("/here yes")
+    Answer::to_alert(label, Command::Home(HomeAction::Add { yes: true })).typed_as("/here yes")
 }
 
 fn merge_warning(room: &RoomName) -> String {
@@ -308,9 +308,7 @@ fn read_by_retired(room: &RoomName, key: AuthorId) -> Alert {
             let remove = TeamAction::Remove { team: team.to_owned(), who, fetch: false, yes: false };
             Answer::to_alert("remove it", remove.into())
         }
-        None => {
-            Answer::to_alert("move to a new room without it", PrivateAction::Remove { who, confirmed: false }.into())
-        }
+        None => Answer::to_alert("move to a new room without it", PrivateAction::Remove { who, yes: false }.into()),
     };
     Alert {
         title: "replaced key",

@@ -96,7 +96,7 @@ pub(super) async fn alert(node: &Client, room: &RoomName) -> Option<Alert> {
     alert.hint = "/remove them";
     for known in &readers {
         let label = format!("move to a new room without {}", person(&known.person));
-        let remove = PrivateAction::Remove { who: vec![known.person.author.to_string()], confirmed: false };
+        let remove = PrivateAction::Remove { who: vec![known.person.author.to_string()], yes: false };
         alert.answers.push(Answer::to_alert(label, remove.into()));
     }
     Some(alert)

@@ -12,9 +12,8 @@ pub(crate) mod successor;
 pub mod switch;
 pub(crate) mod team;
 
-use distchat_node::{RoomName, RoomRef};
+use distchat_node::RoomName;
 
-use crate::features::team::unlisted::may_be_private;
 use crate::model::command::Command;
 use crate::rpc::Client;
 
@@ -148,18 +147,4 @@ pub(crate) async fn about_moved_room(
 ) -> Option<Question> {
     let moves = alert::of_moves(node).await;
     moves.iter().find_map(|alert| alert.check(line, command, room))
-}
-
-/// Names a room, and says who can read it.
-pub fn audience(room: &RoomName) -> String {
-    match room.to_ref() {
-        RoomRef::Public(_) => format!("{room}, which is open to this network"),
-        RoomRef::Private(_) if may_be_private(room) => format!("{room}, which all its members can read"),
-        RoomRef::Private(_) if room.team().is_some() => format!("{room}, which the whole team can read"),
-        RoomRef::Private(_) | RoomRef::Secret => format!("{room}, which all who are ever invited can read"),
-        // `dm/me` has the user's notes. But an older release may have given that alias to a contact called "me", so no
-        // privacy is promised.
-        RoomRef::Direct(_) if room.is_notes() => room.to_string(),
-        RoomRef::Direct(_) => format!("{room}, which the two of you can read"),
-    }
 }

@@ -1,7 +1,8 @@
 //! The question before a doubtful `/share`.
 
-use super::{Question, audience};
+use super::Question;
 use crate::base::enumeration::join_first;
+use crate::base::room_kind::RoomKind;
 use crate::features::files::FileAction;
 use crate::features::files::plan::{SharePlan, Warnings};
 use crate::model::command::Command;
@@ -13,7 +14,7 @@ const NAMED_MEMBERS: usize = 5;
 
 pub(crate) async fn before(plan: SharePlan, warnings: &Warnings, room: &Room) -> Result<Question, Problem> {
     let others = room.members(READ_MEMBERS).await?.into_iter().filter(|member| !member.own);
-    let readers = audience(room.name());
+    let readers = RoomKind::of(room.name()).audience(room.name());
     let member_names = join_first(others.map(|member| member.nick).collect(), NAMED_MEMBERS);
     let text = format!("{}\n\nIt goes to {readers}.\nOthers there so far: {member_names}", warnings.lines.join("\n"));
     let mut question = Question::new("share", text).about(room.name());

@@ -3,9 +3,7 @@
 use distchat_node::{Member, RoomName};
 
 use super::{Consent, Question};
-use crate::base::hints::CHAT_PREFIX;
-use crate::features::private::PrivateAction;
-use crate::features::private::moving::Moving;
+use crate::base::hints::Hints;
 use crate::features::private::report::member;
 use crate::features::private::roll::Roll;
 use crate::model::command::{Agreed, Command};
@@ -25,7 +23,7 @@ pub(crate) async fn moving(node: &Client, room: &RoomName, label: RoomName, mut 
     let names: Vec<String> = roll.members.iter().map(member).collect();
     let mut company = if names.is_empty() { "nobody".to_owned() } else { names.join(", ") };
     if let Some(exclusions) = roll.exclusions()
-        && let (_rows, Some(notice)) = exclusions.text(CHAT_PREFIX)
+        && let (_rows, Some(notice)) = exclusions.text(Hints::Slash)
     {
         company += &format!("; {notice}");
     }
@@ -34,10 +32,7 @@ pub(crate) async fn moving(node: &Client, room: &RoomName, label: RoomName, mut 
         "{room} continues as a private room, with: {company}.\nTo choose others: `/move {short} without WHO`, \
          or `/move {short} with WHO`."
     );
-    let keys = roll.members.iter().map(|member| member.author.to_string()).collect();
-    let confirmed = Moving { label, with: Some(keys), without: Vec::new(), confirmed: true };
-    Question::new("move", text)
-        .answer("move, and invite these people", Command::Private(PrivateAction::Move(confirmed)))
+    Question::new("move", text).answer("move, and invite these people", Command::Agreed(Agreed::Move { label, roll }))
 }
 
 /// Asks whether to remove the people with these names or keys. `roll` has those who stay.

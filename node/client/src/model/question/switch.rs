@@ -2,7 +2,8 @@
 
 use distchat_node::RoomName;
 
-use super::{Question, audience};
+use super::Question;
+use crate::base::room_kind::RoomKind;
 use crate::features::team::rooms::TeamRooms;
 use crate::model::command::Command;
 
@@ -10,7 +11,9 @@ use crate::model::command::Command;
 pub fn check(line: &str, command: &Command, room: &RoomName) -> Option<Question> {
     let text = format!("The other room did not open, so you are still in {room}.");
     let question = Question::new("another room", text).holding(line);
-    command.acts_here().then(|| question.answer(format!("go ahead in {}", audience(room)), command.clone()))
+    command
+        .acts_here()
+        .then(|| question.answer(format!("go ahead in {}", RoomKind::of(room).audience(room)), command.clone()))
 }
 
 /// Returns the private room or the conversation that a public room is named like. For example, `acme`, `dev` and

@@ -4,7 +4,8 @@ use distchat_node::{Concern, Contact, InboxItem, Invitation, Line, NotifyLevel, 
 
 use super::{TextView, data, name, notice};
 use crate::base::escape::visible;
-use crate::features::team::unlisted::{is_group_name, is_to_group};
+use crate::base::room_kind::RoomKind;
+use crate::features::team::unlisted::is_to_group;
 use crate::model::report::{InboxReport, OutputLine};
 
 pub(crate) const EMPTY: &str = "your inbox is empty";
@@ -62,7 +63,7 @@ pub fn request(contact: &Contact) -> String {
 pub(super) fn level(room: &RoomName, level: NotifyLevel) -> String {
     match level {
         NotifyLevel::None => format!("{room} is silenced; mentions still go to your inbox"),
-        NotifyLevel::Mentions if !room.is_conversation() && !is_group_name(room) => {
+        NotifyLevel::Mentions if !room.is_conversation() && RoomKind::of(room) != RoomKind::Group => {
             format!("{room} notifies you of mentions and replies")
         }
         _ => format!("{room} notifies you of all messages"),

@@ -18,7 +18,7 @@ use distchat_node::{
 use self::fold::{FutureLines, RecentlyShown};
 use crate::base::clock::{self, Clock};
 use crate::base::escape::visible;
-use crate::base::hints::{CHAT_PREFIX, SHELL_PREFIX};
+use crate::base::hints::Hints;
 use crate::base::names::{attributed, name, without_brackets};
 use crate::base::plural::count;
 use crate::base::wording::Wording;
@@ -36,8 +36,7 @@ const RECENT_MS: u64 = 60_000;
 pub struct TextView {
     clock: Clock,
     pub(super) wording: Wording,
-    /// What users type before the name of a command.
-    prefix: &'static str,
+    hints: Hints,
     /// How far this computer's clock is ahead of the others', as far as known.
     ahead_ms: i64,
     nicks: HashMap<AuthorId, String>,
@@ -60,7 +59,7 @@ impl TextView {
         Self {
             clock,
             wording: Wording::Plain,
-            prefix: CHAT_PREFIX,
+            hints: Hints::Slash,
             ahead_ms: 0,
             nicks: HashMap::new(),
             peers: HashMap::new(),
@@ -73,9 +72,8 @@ impl TextView {
         }
     }
 
-    /// Makes hints name the program's commands instead of the chat's.
-    pub(crate) fn outside_chat(self) -> Self {
-        Self { prefix: SHELL_PREFIX, ..self }
+    pub fn with_hints(self, hints: Hints) -> Self {
+        Self { hints, ..self }
     }
 
     /// Lets the teams' private rooms go by their titles from now on, except in a pipe.
@@ -96,7 +94,7 @@ impl TextView {
     /// Returns what the reader calls a room. Not yet escaped.
     fn place<'a>(&'a self, room: &'a RoomName) -> &'a str {
         match &self.teams {
-            Some(teams) if teams.is_unlisted(room) => teams.shown(room),
+            Some(teams) if teams.kind(room).is_unlisted() => teams.shown(room),
             _ => room.as_str(),
         }
     }
@@ -166,12 +164,12 @@ impl TextView {
                 }
             }
             Report::Revised { .. } => {}
-            Report::Private(private) => lines.extend(with_notice(private.text_in(self.prefix, self.wording))),
-            Report::Home(home) => lines.extend(with_notice(home.text(self.prefix, self.wording))),
+            Report::Private(private) => lines.extend(with_notice(private.text_in(self.hints, self.wording))),
+            Report::Home(home) => lines.extend(with_notice(home.text(self.hints, self.wording))),
             Report::Hook(hook) => lines.extend(with_notice(hook.text())),
             Report::Usage(rooms) => lines.extend(usage::rows(rooms, self.wording).into_iter().map(OutputLine::Data)),
-            Report::Device(device) => lines.extend(with_notice(device.text(self.prefix, &self.clock))),
-            Report::Team(team) => lines.extend(with_notice(team.text(self.prefix, &self.clock, self.wording))),
+            Report::Device(device) => lines.extend(with_notice(device.text(self.hints, &self.clock))),
+            Report::Team(team) => lines.extend(with_notice(team.text(self.hints, &self.clock, self.wording))),
             Report::File(file) => lines.extend(with_notice(file.text(&self.clock))),
             Report::Catalogue { rooms } if rooms.is_empty() => lines.push(notice("there are no rooms")),
             Report::Catalogue { rooms } if self.wording == Wording::Plain => {

@@ -17,6 +17,7 @@ use futures::StreamExt;
 use super::error::HookError;
 use super::payload;
 use super::saved::SavedHook;
+use crate::base::room_kind::RoomKind;
 
 /// A long text is split into messages, each of which repeats the bot's name. Up to this size, they fit into one batch,
 /// which is stored whole or not at all.
@@ -95,7 +96,7 @@ impl Endpoint {
         // If the members have moved on, `distchat send` only warns. Nobody would read a hook's warning, so a hook refuses.
         // A rival is another successor of the same earlier room, so nobody has left this room for it.
         let is_of_room = |moved: &Move| moved.room == *room.name() && !moved.is_rival;
-        if room.name().is_private() && node.moves().await?.iter().any(is_of_room) {
+        if RoomKind::of(room.name()).has_invitation() && node.moves().await?.iter().any(is_of_room) {
             return Err(HookError::Moved(room.name().clone()));
         }
         Ok(room)
@@ -121,7 +122,7 @@ impl Endpoint {
         let hook = self.admit(token, body.len())?;
         let content_type = head.headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
         let text = payload::read(&body, content_type).map_err(|why| HookRefusal::new(StatusCode::BAD_REQUEST, why))?;
-        if hook.target.display_name(node).is_private() {
+        if RoomKind::of(&hook.target.display_name(node)).has_invitation() {
             // Hear from the user's other devices first: one may have removed somebody who must not read this.
             node.await_devices().await;
         }

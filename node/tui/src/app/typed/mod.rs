@@ -69,8 +69,8 @@ impl App {
         };
         let invites_without_names = matches!(command, Command::Private(PrivateAction::Invite(None)));
         if invites_without_names
-            && let Some(room) = self.rooms.current_name().filter(|room| room.is_private()).cloned()
-            && !self.node.teams.is_group(&room)
+            && let Some(room) = self.rooms.current_name().cloned()
+            && self.can_add_people(&room)
         {
             return self.open_list(ListSource::Invitees(room), ListContent::Unfetched);
         }

@@ -172,10 +172,10 @@ impl PrivateVerb {
             }
             Self::Decline { who } if who.is_empty() => PrivateAction::Decline(None),
             Self::Decline { who } => PrivateAction::Decline(Some(who.join(" ").into())),
-            Self::Remove { who, yes, .. } => PrivateAction::Remove { who, confirmed: yes },
+            Self::Remove { who, yes, .. } => PrivateAction::Remove { who, yes },
             Self::Move { label, with, without, yes, .. } => {
                 let with = if with.is_empty() { None } else { Some(with) };
-                PrivateAction::Move(Moving { label, with, without, confirmed: yes })
+                PrivateAction::Move(Moving { label, with, without, yes })
             }
             Self::Dismiss { .. } => PrivateAction::Dismiss,
             Self::Contacts => PrivateAction::Contacts,

@@ -3,6 +3,7 @@
 use distchat_node::{Gap, RelayProposal, RelayState, RoomName, RoomRelay};
 use serde_json::{Value, json};
 
+use crate::base::hints::Hints;
 use crate::features::private::report::person;
 
 /// What a user must know before they agree to a relay.
@@ -36,8 +37,9 @@ pub enum RelayReport {
 }
 
 impl RelayReport {
-    /// The result is not yet escaped. `prefix` stands before a command's name.
-    pub fn notice(&self, prefix: &str) -> String {
+    /// The result is not yet escaped.
+    pub fn notice(&self, hints: Hints) -> String {
+        let prefix = hints.prefix();
         match self {
             Self::State { room, relay: None, .. } => {
                 format!("{room} has no relay; `{prefix}via {room} ADDRESS` gives it one")
