@@ -6,6 +6,7 @@ mod invitations;
 mod removal;
 mod rooms;
 mod screen;
+mod slips;
 mod storage;
 mod switching;
 mod traces;

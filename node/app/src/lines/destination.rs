@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use distchat_client::base::hints::Hints;
 use distchat_client::execute::Outcome;
 use distchat_client::features::private::report::PrivateReport;
 use distchat_client::model::command::Command;
+use distchat_client::model::question::alert::{self, Alert};
 use distchat_client::model::report::Report;
 use distchat_node::RoomName;
 
@@ -18,8 +18,8 @@ pub(super) struct Destination {
     has_failed_to_enter: bool,
     /// The refused `/join` of a public room. The user confirms it by entering it again.
     refused_join: Option<String>,
-    /// The rooms that others have left for a successor, each with the warning for somebody who writes there.
-    move_warnings: BTreeMap<RoomName, String>,
+    /// The rooms that others have left for a successor, each with its alert.
+    moves: BTreeMap<RoomName, Alert>,
 }
 
 /// Whether this asks if a line was meant to open a group message. Line mode takes no answer.
@@ -71,11 +71,9 @@ impl Destination {
     /// Notes that others have moved on from a room, or that the user has followed them or dismissed the move.
     pub(super) fn note_moves(&mut self, report: &Report) {
         match report {
-            Report::Private(private @ PrivateReport::MovedOn(moved)) => {
-                let (_, warning) = private.text(Hints::Slash);
-                if let Some(warning) = warning {
-                    self.move_warnings.insert(moved.room.clone(), warning);
-                }
+            Report::Private(PrivateReport::MovedOn(moved)) => {
+                let alert = alert::moved(moved.room.clone(), std::slice::from_ref(moved));
+                self.moves.insert(moved.room.clone(), alert);
             }
             Report::Private(PrivateReport::Replaced { room, .. } | PrivateReport::Dismissed(room)) => {
                 self.forget_move(room);
@@ -84,11 +82,12 @@ impl Destination {
         }
     }
 
-    pub(super) fn move_warning(&self, room: &RoomName) -> Option<String> {
-        self.move_warnings.get(room).cloned()
+    /// Returns the alert that others have moved on from the current room.
+    pub(super) fn moved(&self) -> Option<&Alert> {
+        self.moves.get(self.room.as_ref()?)
     }
 
     pub(super) fn forget_move(&mut self, room: &RoomName) {
-        self.move_warnings.remove(room);
+        self.moves.remove(room);
     }
 }

@@ -22,8 +22,8 @@ use distchat_client::base::stdio::input::{NOT_UTF8, Stdin, StdinEvent};
 use distchat_client::base::stdio::output::OutputClosed;
 use distchat_client::base::system::signals::Signals;
 use distchat_client::execute::outbox::{Finished, Outbox};
-use distchat_client::execute::review::attempt;
-use distchat_client::execute::review::typed;
+use distchat_client::execute::review::attempt::{self, LineOrigin};
+use distchat_client::execute::review::{Entry, Facts, Verdict, review};
 use distchat_client::execute::session::{self, SessionOptions};
 use distchat_client::execute::{Outcome, profile, slash};
 use distchat_client::features::files::deposit::{AwaitedDeposits, DepositNews};
@@ -32,7 +32,6 @@ use distchat_client::features::team::rooms::TeamRooms;
 use distchat_client::model::command::Command;
 use distchat_client::model::policy::Policy;
 use distchat_client::model::question::Question;
-use distchat_client::model::question::readers::PublicJoin;
 use distchat_client::model::report::Report;
 use distchat_client::model::view::TeamWatcher;
 use distchat_client::output::printer::Printer;
@@ -277,29 +276,19 @@ impl Session {
         let parsed = slash::read(line.clone()).command();
         let room = self.destination.room().cloned();
         let command = parsed.as_ref().ok().and_then(Option::as_ref);
-        let origin = if self.input.is_typed() { attempt::LineOrigin::Lines } else { attempt::LineOrigin::Script };
+        let origin = if self.input.is_typed() { LineOrigin::Lines } else { LineOrigin::Script };
         // Whether the line is meant to switch to a private room or a conversation.
         let tries_to_enter = attempt::is_attempt(&line, room.as_ref(), origin);
-        // A typed line is refused if it looks like a slip. A piped one gets at most a warning, in `refuse_or_warn`.
-        if self.input.is_typed()
-            && let Some(question) = typed::check(&line, command, room.as_ref())
-        {
-            self.destination.line_refused(tries_to_enter);
-            return self.refuse_unconfirmed(&question);
-        }
-        if let Some(reason) = command.and_then(|command| self.join_warning(command))
-            && !self.destination.repeats_refused_join(&line)
-        {
-            self.destination.join_refused(line);
-            return self.report_unsent(self.input.line_number(), "held-back".into(), &reason);
-        }
-
-        if let Some(command) = command
-            && let Some(room) = &room
-        {
-            let is_refused = self.refuse_or_warn(&line, command, room);
-            if is_refused {
-                return;
+        match self.review(&line, command) {
+            Verdict::GoOn => {}
+            Verdict::Warn(warnings) => self.warn(warnings, command),
+            Verdict::Ask(question) => return self.refuse_unconfirmed(&question),
+            Verdict::Refuse(problem) => {
+                if matches!(command, Some(Command::Join(_))) {
+                    self.destination.join_refused(line);
+                }
+                self.destination.line_refused(tries_to_enter);
+                return self.report_unsent(self.input.line_number(), problem.code, &problem.message);
             }
         }
 
@@ -317,44 +306,32 @@ impl Session {
         }
     }
 
-    /// Returns a warning if a person opens a room, and may mean one with fewer readers.
-    fn join_warning(&self, command: &Command) -> Option<String> {
-        if !self.is_person() {
-            return None;
+    fn review(&self, line: &str, command: Option<&Command>) -> Verdict {
+        let mut open_rooms = Vec::new();
+        if matches!(command, Some(Command::Join(_))) {
+            open_rooms.extend(self.node.rooms().into_iter().map(|info| info.name));
         }
-        if let Command::Join(room) = command
-            && let Some(clash) = self.teams.clash(room)
-        {
-            return Some(format!("{}; for the open room, enter the line again", clash.warning));
-        }
-        let open: Vec<RoomName> = self.node.rooms().into_iter().map(|info| info.name).collect();
-        let join = PublicJoin::of(command, self.destination.room(), &open, &self.teams)?;
-        Some(format!("{}; for the public room, enter the line again", join.warning()))
+        let facts = Facts {
+            room: self.destination.room(),
+            teams: &self.teams,
+            open_rooms: &open_rooms,
+            moved: self.destination.moved(),
+            expects_other_room: self.destination.has_failed_to_enter(),
+            repeats_join: self.destination.repeats_refused_join(line),
+        };
+        review(Entry::Line { line, command }, &facts, self.outbox.policy())
     }
 
-    /// Tells the user if a line may not be meant for the current room. Returns whether the line is refused.
-    fn refuse_or_warn(&mut self, line: &str, command: &Command, room: &RoomName) -> bool {
-        if self.destination.has_failed_to_enter() && command.acts_here() {
-            let reason = format!("it is meant for a room that did not open; `/join {room}` continues in this one");
-            self.report_unsent(self.input.line_number(), "room-not-open".into(), &reason);
-            return true;
-        }
-        // Others have left this room for a successor, and the people whom they removed still read here.
-        if command.is_for_readers()
-            && let Some(warning) = self.destination.move_warning(room)
-        {
-            if self.input.is_typed() {
-                self.report_unsent(self.input.line_number(), "held-back".into(), &warning);
-                return true;
-            }
-            // Piped lines are sent, with a warning before the first.
-            self.destination.forget_move(room);
+    fn warn(&mut self, warnings: Vec<String>, command: Option<&Command>) {
+        for warning in warnings {
             self.printer.say(&Report::Notice(warning));
         }
-        if let Some(text) = typed::warning(line, command, room) {
-            self.printer.say(&Report::Notice(text));
+        // A script is warned of a move only before its first line for the old room.
+        if command.is_some_and(Command::is_for_readers)
+            && let Some(room) = self.destination.room().cloned()
+        {
+            self.destination.forget_move(&room);
         }
-        false
     }
 
     fn post_text(&mut self, room: Option<RoomName>, text: String) {

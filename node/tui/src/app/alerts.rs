@@ -10,7 +10,6 @@ use distchat_client::base::escape::{visible, visible_start};
 use distchat_client::base::names::with_bot;
 use distchat_client::features::notify::desktop::PLACEHOLDER_BODY;
 use distchat_client::features::notify::throttle::{Source, Throttle, Turn};
-use distchat_client::model::command::Command;
 use distchat_client::model::question::Question;
 use distchat_client::model::question::alert::{self, Alert};
 use distchat_node::{AuthorId, Key, Line, RoomName};
@@ -58,9 +57,9 @@ struct DeferredNotification {
 }
 
 impl Alerts {
-    /// Returns a question if a typed text would go to a room from which others have moved on.
-    pub(super) fn check(&self, typed: &str, command: &Command, room: &RoomName) -> Option<Question> {
-        self.present.iter().find_map(|alert| alert.check(typed, command, room))
+    /// Returns the alert that others have moved on from a room.
+    pub(super) fn move_from(&self, room: &RoomName) -> Option<&Alert> {
+        self.present.iter().find(|alert| alert.is_move_from(room))
     }
 
     /// Returns the rows for a room.

@@ -1,7 +1,7 @@
 //! The commands that the page's buttons can give. People are named by their keys, since names can change.
 
 use distchat_client::base::{emoji, units};
-use distchat_client::execute::review;
+use distchat_client::execute::slash::room_name::NameField;
 use distchat_client::features::private::invitees::Invitees;
 use distchat_client::features::private::via::{RelaySource, Via};
 use distchat_client::features::private::{self, secret};
@@ -186,7 +186,7 @@ impl Button {
             Self::JoinByName { name } => {
                 // Other chats write `#` before a name.
                 let name = name.strip_prefix('#').filter(|name| !name.is_empty()).unwrap_or(&name);
-                read_field("/join", name)?
+                NameField::Join.read(name).map_err(usage)?
             }
             Self::Leave => Command::Leave(None),
             Self::SetTopic { text } => Command::Post(Post::Topic { text: emoji::expand(&text) }),
@@ -209,7 +209,7 @@ impl Button {
             Self::Accept { invitation } => PrivateAction::Accept(invitation).into(),
             Self::Decline { invitation } => PrivateAction::Decline(Some(invitation)).into(),
             Self::Remove { author } => PrivateAction::Remove { who: vec![author.to_string()], yes: false }.into(),
-            Self::Move { name } => read_field("/move", &name)?,
+            Self::Move { name } => NameField::Move.read(&name).map_err(usage)?,
             Self::Dismiss => PrivateAction::Dismiss.into(),
             Self::AnswerRelay { room, proposal, yes } => {
                 PrivateAction::Via(Some(room), Via::Answer { yes, id: Some(proposal) }).into()
@@ -300,14 +300,9 @@ impl Button {
     }
 }
 
-/// Reads the field for a room's name as the argument of a slash command. People write "Design Team" there, or "team without bob".
-fn read_field(command: &str, text: &str) -> Result<Command, Problem> {
-    super::parse_command(review::as_meant(&format!("{command} {text}"), &[]))
-}
-
 /// The name field may hold options, such as `--keep 7d`. The form's own fields override them.
 fn create_private(name: &str, keep: Option<String>, relay: Option<Secret<String>>) -> Result<Command, Problem> {
-    let mut command = read_field("/private", name)?;
+    let mut command = NameField::Private.read(name).map_err(usage)?;
     if let Command::Private(private::PrivateAction::Create(_, typed_lifetime, typed_relay)) = &mut command {
         if let Some(chosen) = lifetime(keep)? {
             *typed_lifetime = Some(chosen);

@@ -4,7 +4,7 @@ mod buttons;
 mod output;
 
 use distchat_client::base::emoji;
-use distchat_client::execute::review;
+use distchat_client::execute::review::{Entry, Facts, Verdict, as_meant, review};
 use distchat_client::execute::{self, ExecutionContext, slash, target};
 use distchat_client::features::files::FileAction;
 use distchat_client::features::nearby;
@@ -13,6 +13,7 @@ use distchat_client::features::team::TeamAction;
 use distchat_client::features::team::rooms::TeamRooms;
 use distchat_client::model::command::Command;
 use distchat_client::model::policy::Policy;
+use distchat_client::model::question::alert;
 use distchat_client::model::question::{Answer, Question};
 use distchat_client::model::report::Report;
 use distchat_client::rpc::{Problem, operations};
@@ -156,11 +157,26 @@ impl Caller {
         room: Option<&RoomName>,
     ) -> Option<Question> {
         let command = parsed.as_ref().ok();
-        let mut question = review::about_line(&self.web.node, typed, command, room).await?;
+        let node = &self.web.node;
+        let mut open_rooms = Vec::new();
+        let mut teams = TeamRooms::default();
+        if matches!(command, Some(Command::Join(_))) {
+            open_rooms.extend(node.rooms().into_iter().map(|info| info.name));
+            teams = Box::pin(TeamRooms::read(node)).await.unwrap_or_default();
+        }
+        let moved = match room {
+            Some(room) => alert::of_move_from(node, room).await,
+            None => None,
+        };
+        // No line follows a failed attempt to switch rooms: the page's outbox gives those back.
+        let facts = Facts { open_rooms: &open_rooms, moved: moved.as_ref(), ..Facts::new(room, &teams) };
+        let Verdict::Ask(mut question) = review(Entry::Line { line: typed, command }, &facts, Policy::PAGE) else {
+            return None;
+        };
         if self.user.guest().is_some() {
             question.answers.retain(|answer| Some(&answer.command) == command);
         }
-        Some(question)
+        Some(*question)
     }
 
     /// Corrects harmless habits in a typed line, such as `/join #general`.
@@ -173,7 +189,7 @@ impl Caller {
             known.extend(node.rooms().into_iter().map(|info| info.name));
             known.extend(nearby::all_rooms(node, room).await.into_iter().map(|(name, _)| name));
         }
-        review::as_meant(line, &known)
+        as_meant(line, &known)
     }
 
     pub(super) fn context(&self, current: Option<RoomName>) -> ExecutionContext {

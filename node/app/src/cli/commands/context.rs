@@ -1,13 +1,16 @@
 //! What a command works with: the node, the options, the output, and the user's answers.
 
 use distchat_client::base::stdio::output::OutputClosed;
+use distchat_client::execute::review::target::TargetFacts;
+use distchat_client::execute::review::{Entry, Facts, Verdict, review};
 use distchat_client::execute::{self, Outcome, warnings};
 use distchat_client::features::private::{former, secret};
-use distchat_client::features::team::lookup;
 use distchat_client::features::team::rooms::TeamRooms;
 use distchat_client::model::command::Command;
+use distchat_client::model::policy::Asking;
 use distchat_client::model::policy::Policy;
-use distchat_client::model::question::{self, Consent, Question};
+use distchat_client::model::question::Question;
+use distchat_client::model::question::alert;
 use distchat_client::model::report::Report;
 use distchat_client::output::printer::Printer;
 use distchat_client::rpc::Client;
@@ -22,17 +25,6 @@ use crate::cli::terminal::answers::Answers;
 /// By how many reports a command may be ahead of the reader of its output.
 const MAX_QUEUED_REPORTS: usize = 64;
 
-/// Silence must not publish what may be meant for a team's private room.
-const NOT_SENT: Consent = Consent::Withheld { fallback: "nothing is sent" };
-
-/// What [`Context::warn_of_rooms`] does after its warning, if the room does not exist here yet, or is named like a group.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum IfNewRoom {
-    /// Asks whether to post there anyway, if a person is at the terminal.
-    Ask,
-    GoOn,
-}
-
 /// The node, options and output of a command.
 pub(crate) struct Context {
     pub(crate) client: Client,
@@ -42,15 +34,15 @@ pub(crate) struct Context {
     pub(super) printer: Printer,
     pub(super) policy: Policy,
     answers: Answers,
-    /// Read at the start of a person's command.
-    teams: Option<Box<TeamRooms>>,
+    /// Read at the start of a person's command. It stays empty for a script.
+    teams: Box<TeamRooms>,
 }
 
 impl Context {
     pub(crate) fn new(client: Client, args: Args, printer: Printer) -> Self {
         let answers = Answers::new(args.json);
         let policy = Policy::shell(answers.source(), args.linger, printer.reader());
-        Self { client, args, runs_again: false, printer, policy, answers, teams: None }
+        Self { client, args, runs_again: false, printer, policy, answers, teams: Box::default() }
     }
 
     /// Carries out a command in a room, and fails if that room could not catch up.
@@ -195,7 +187,7 @@ impl Context {
         let teams = Box::pin(TeamRooms::read(&self.client)).await;
         if let Some(teams) = teams {
             self.printer.set_teams(teams.clone());
-            self.teams = Some(Box::new(teams));
+            *self.teams = teams;
         }
     }
 
@@ -209,51 +201,58 @@ impl Context {
         Ok(())
     }
 
-    /// Warns of public rooms that are named like a person or another room, and so may have been named by mistake.
-    pub(super) async fn warn_of_rooms(&mut self, rooms: Vec<RoomName>, if_new: IfNewRoom) -> Result<(), Failure> {
-        for lookalike in warnings::lookalikes(&self.client, rooms).await? {
-            self.notice(lookalike.warning).await?;
-            if if_new == IfNewRoom::Ask && (lookalike.is_new || lookalike.is_like_group) {
-                let is_withheld = lookalike.fits_unlisted && self.has_person();
-                let consent = if is_withheld { NOT_SENT } else { Consent::Assumed { fallback: "it is posted there" } };
-                let question = Question::yes_or_no("post in the public room anyway?", consent).without_yes_flag();
-                self.confirm(&question.unchanged("nothing was sent")).await?;
-            }
-        }
-        Ok(())
-    }
-
-    /// Warns of a team's open room that is named like a private one, and asks a person whether it is meant.
-    pub(super) async fn warn_of_private_namesake(&mut self, room: &RoomName, may_ask: bool) -> Result<(), Failure> {
-        let warning = match &self.teams {
-            Some(teams) => teams.clash(room).map(|clash| clash.warning.clone()),
-            None => Box::pin(lookup::clash_warning(&self.client, room)).await,
+    /// Reviews the rooms that the user has named. `written` is the one that the command changes. `addressed` is where it
+    /// sends a message, if it may ask first.
+    pub(super) async fn review_target(
+        &mut self,
+        named: Vec<RoomName>,
+        written: Option<&RoomName>,
+        addressed: Option<&RoomName>,
+    ) -> Result<(), Failure> {
+        let addressed = addressed.filter(|_| self.has_person());
+        let target = Box::pin(TargetFacts::gather(&self.client, named, written, addressed)).await?;
+        // Whoever is not asked hears of a move after the command, when the node knows more.
+        let moved = match addressed {
+            Some(room) => Box::pin(alert::of_move_from(&self.client, room)).await,
+            None => None,
         };
-        let Some(warning) = warning else { return Ok(()) };
-        self.notice(warning).await?;
-        if may_ask && self.has_person() {
-            let question = Question::yes_or_no("post for the whole team?", NOT_SENT).without_yes_flag();
-            self.confirm(&question.unchanged("nothing was sent")).await?;
-        }
-        Ok(())
+        let facts = Facts { moved: moved.as_ref(), ..Facts::new(addressed, &self.teams) };
+        let verdict = review(Entry::Target(&target), &facts, self.review_policy(addressed.is_some()));
+        self.follow(verdict).await
     }
 
-    /// Warns of a text with a secret in it.
-    pub(super) async fn warn_of_text(&mut self, room: &RoomName, text: &str) -> Result<(), Failure> {
-        match warnings::of_text(room, text) {
-            Some(warning) => self.notice(warning).await,
-            None => Ok(()),
-        }
+    /// Reviews rooms that a command only opens.
+    pub(super) async fn review_rooms(&mut self, named: Vec<RoomName>) -> Result<(), Failure> {
+        self.review_target(named, None, None).await
     }
 
-    /// Asks a person who writes to a former colleague, and may mean a namesake.
-    pub(super) async fn confirm_addressee(&mut self, room: &RoomName) -> Result<(), Failure> {
-        if self.has_person()
-            && let Some(question) = Box::pin(question::former::before_sending(&self.client, room)).await
-        {
-            self.confirm(&question).await?;
+    /// Reviews a text that is about to be sent.
+    pub(super) async fn review_text(&mut self, room: &RoomName, text: &str, may_ask: bool) -> Result<(), Failure> {
+        let verdict = review(Entry::Text(text), &Facts::new(Some(room), &self.teams), self.review_policy(may_ask));
+        self.follow(verdict).await
+    }
+
+    fn review_policy(&self, may_ask: bool) -> Policy {
+        let mut policy = self.policy;
+        if !may_ask {
+            policy.asking = Asking::Never;
         }
-        Ok(())
+        policy
+    }
+
+    /// Fails unless the command may go on.
+    async fn follow(&mut self, verdict: Verdict) -> Result<(), Failure> {
+        match verdict {
+            Verdict::GoOn => Ok(()),
+            Verdict::Warn(warnings) => {
+                for warning in warnings {
+                    self.notice(warning).await?;
+                }
+                Ok(())
+            }
+            Verdict::Ask(question) => Box::pin(self.confirm(&question)).await,
+            Verdict::Refuse(problem) => Err(problem.into()),
+        }
     }
 
     /// Names the former colleagues who can read a room.

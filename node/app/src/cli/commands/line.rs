@@ -4,8 +4,10 @@ use clap::{Args, Subcommand};
 use distchat_client::base::units;
 use distchat_client::execute::slash::room_name;
 use distchat_client::model::command::{Command, KEY_CHOSEN_LATER, Listing};
+use distchat_client::rpc::exit::Failure;
 use distchat_node::{Post, RoomName};
 
+use super::Context;
 use super::catch_up::CatchUp;
 
 #[derive(Clone, Debug, PartialEq, Eq, Subcommand)]
@@ -63,7 +65,15 @@ impl LineVerb {
         }
     }
 
-    pub(super) fn room(&self) -> &RoomName {
+    pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+        if let Self::Edit { line, text } = self {
+            let may_ask = true;
+            context.review_text(&line.target, &text.join(" "), may_ask).await?;
+        }
+        context.run(Some(self.room()), self.command()).await
+    }
+
+    fn room(&self) -> &RoomName {
         match self {
             Self::Edit { line, .. } | Self::Delete(line) | Self::Pin(line) | Self::Unpin(line) => &line.target,
             Self::Pins(pins) => &pins.target,
@@ -71,7 +81,7 @@ impl LineVerb {
     }
 
     /// The key in each post is a placeholder. The command finds the line when it runs, by `--id` or as the latest.
-    pub(super) fn command(&self) -> Command {
+    fn command(&self) -> Command {
         match self {
             Self::Edit { line, text } => line.change(Post::Edit { to: KEY_CHOSEN_LATER, text: text.join(" ") }),
             Self::Delete(line) => line.change(Post::Retraction { to: KEY_CHOSEN_LATER }),

@@ -41,7 +41,6 @@ use distchat_client::rpc::FrontEnd;
 use distchat_client::rpc::exit::Failure;
 use distchat_node::RoomName;
 
-use self::context::IfNewRoom;
 pub(crate) use self::{backup::BackupJob, context::Context};
 use super::terminal::answers;
 
@@ -222,18 +221,10 @@ impl Verb {
 
     /// Runs the command, between the warnings about its room.
     async fn run_with_warnings(&self, context: &mut Context) -> Result<(), Failure> {
-        context.warn_of_rooms(self.named_rooms(context), self.if_new_room()).await?;
-        if let Some(target) = self.target_to_confirm() {
-            context.confirm_addressee(target).await?;
-        }
         let room = self.resolved_room();
         let written_room = if self.writes() { room.as_ref() } else { None };
-        if let Some(room) = &room
-            && (self.writes() || self.needs_lasting_name())
-        {
-            let may_ask = self.target_to_confirm().is_some();
-            context.warn_of_private_namesake(room, may_ask).await?;
-        }
+        let changed_room = if self.needs_lasting_name() { room.as_ref() } else { written_room };
+        context.review_target(self.named_rooms(context), changed_room, self.target_to_confirm()).await?;
         Box::pin(self.prepare(context, room.as_ref())).await?;
         let result = Box::pin(self.perform(context)).await;
         if let Some(room) = written_room
@@ -273,10 +264,6 @@ impl Verb {
             Some(room) if !is_about_alerts => result.and(context.warn_of_alerts(&room).await),
             _ => result,
         }
-    }
-
-    fn if_new_room(&self) -> IfNewRoom {
-        if self.target_to_confirm().is_some() { IfNewRoom::Ask } else { IfNewRoom::GoOn }
     }
 
     /// Returns the room that the command posts in, if the user may be asked about it first.
@@ -327,7 +314,7 @@ impl Verb {
             Self::Import(import) => import.run(context).await,
             Self::Forget(forget) => context.run(Some(&forget.target), forget.command()).await,
             Self::Verify(verify) => verify.run(context).await,
-            Self::Line(verb) => context.run(Some(verb.room()), verb.command()).await,
+            Self::Line(verb) => verb.run(context).await,
             Self::Share(share) => share.run(context).await,
             Self::Files(list) => context.run(Some(&list.target), list.command()).await,
             Self::Get(get) => get.run(context).await,

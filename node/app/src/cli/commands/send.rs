@@ -68,6 +68,8 @@ impl Send {
             send_lines(context, &room, &mut skipped).await?
         } else {
             let text = if self.reads_stdin() { read_all(context).await? } else { self.text.join(" ") };
+            let may_ask = true;
+            context.review_text(&room, &text, may_ask).await?;
             context.execute(execution.clone(), Command::Post(Post::text(text))).await?.posted
         };
         let delivery =
@@ -109,7 +111,9 @@ async fn send_lines(context: &mut Context, room: &RoomName, skipped: &mut u64) -
                     None => reading = false,
                     Some(StdinEvent::Line(line)) if line.is_empty() => {}
                     Some(StdinEvent::Line(line)) => {
-                        context.warn_of_text(room, &line).await?;
+                        // The next line of stdin is a message, and cannot be an answer.
+                        let may_ask = false;
+                        context.review_text(room, &line, may_ask).await?;
                         outbox.post(number, room.clone(), Post::text(line));
                     }
                     Some(StdinEvent::NotUtf8) => {

@@ -10,8 +10,8 @@ use crate::base::clock;
 use crate::base::names::attributed;
 use crate::base::room_kind::RoomKind;
 use crate::base::wording::Wording;
+use crate::execute::profile;
 use crate::execute::target::{self, DefaultTarget, LOOK_BACK};
-use crate::execute::{profile, warnings};
 use crate::features::catch_up;
 use crate::features::private::via::mailbox;
 use crate::features::private::{former, secret};
@@ -98,12 +98,6 @@ pub(super) async fn change_line(run: &mut Run, post: Post, id: Option<String>) -
 }
 
 async fn post_in(run: &mut Run, room: &Room, mut post: Post, id: Option<&str>) -> Result<(), Problem> {
-    // Only a shell needs these warnings: a chat has checked the line when it was typed.
-    if !run.policy().shows_events
-        && let Post::Text { text } | Post::Edit { text, .. } = &post
-    {
-        run.notices(warnings::of_text(room.name(), text)).await;
-    }
     let mut confirmation_text = None;
     let needs_target = target::unchosen_target(&mut post).is_some();
     if needs_target {

@@ -223,8 +223,7 @@ async fn invite(run: &mut Run, who: Option<Invitees>) -> Result<(), Problem> {
 
 /// If others have moved on from a room, a chat has asked about that already. A line gets only one question.
 async fn was_asked_about_move(run: &Run, room: &RoomName) -> bool {
-    let moves = alert::of_moves(&run.node()).await;
-    run.policy().asks_in_doubt() && moves.iter().any(|alert| alert.room.as_ref() == Some(room))
+    run.policy().asks_in_doubt() && alert::of_move_from(&run.node(), room).await.is_some()
 }
 
 async fn accept(run: &mut Run, which: Option<Secret<String>>) -> Result<(), Problem> {

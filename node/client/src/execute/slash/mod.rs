@@ -33,17 +33,7 @@ const fn slash(usage: &'static str, help: &'static str, parse: Parser) -> Slash 
 
 /// All commands, for parsing, help and completion.
 pub const COMMANDS: &[Slash] = &[
-    slash("/join ROOM", "open a room, or switch to it if it is open", |arg| {
-        let text = arg.required("the name of a room")?;
-        // `/join` also takes an invitation. A damaged one counts, too: `accept` says what is wrong with it.
-        let is_to_team = matches!(via::invitation::to_team(text), Ok(Some(_)) | Err(_));
-        let typed_room = || RoomName::parse_typed(text).map_err(|error| error.to_string());
-        let is_invitation = is_to_team || via::invitation::names_relay(text) || typed_room()?.is_secret();
-        if is_invitation {
-            return Ok(Command::Private(PrivateAction::Accept(Some(arg.text.to_owned().into()))));
-        }
-        Ok(Command::Join(typed_room()?))
-    }),
+    slash("/join ROOM", "open a room, or switch to it if it is open", |arg| join(arg.required("the name of a room")?)),
     slash("/leave [ROOM]", "leave a room; its history is kept", |arg| {
         arg.optional().map(room).transpose().map(Command::Leave)
     }),
@@ -123,9 +113,7 @@ pub const COMMANDS: &[Slash] = &[
     }),
     slash("/team [COMMAND]", "list teams; or create, room, invite, remove, members", |arg| team_command(arg.text)),
     slash("/private LABEL", "make a private room; add --keep 7d, --via ADDRESS", |arg| {
-        let (rest, relay) = without_relay(arg.required("a label")?)?;
-        let (label, lifetime) = label_and_lifetime(&rest)?;
-        Ok(Command::Private(PrivateAction::Create(room(label)?, lifetime, relay)))
+        create_private(arg.required("a label")?)
     }),
     slash("/invite [WHO...]", "invite to this private room, or show the invitation", |arg| {
         Ok(Command::Private(PrivateAction::Invite(arg.optional().map(|text| Invitees::Typed(text.into())))))
@@ -145,7 +133,7 @@ pub const COMMANDS: &[Slash] = &[
         Ok(Command::Private(PrivateAction::Remove { who, yes }))
     }),
     slash("/move LABEL", "move to a new private room; add with or without WHO", |arg| {
-        Moving::parse(arg.required("a label")?).map(|moving| Command::Private(PrivateAction::Move(moving)))
+        move_on(arg.required("a label")?)
     }),
     slash("/via [ADDRESS]", "show or set this private room's relay; or yes, no, off", |arg| {
         let (first, rest) = arg.text.split_once(char::is_whitespace).unwrap_or((arg.text, ""));
@@ -328,6 +316,28 @@ impl<'a> Argument<'a> {
     fn none(&self, command: Command) -> Result<Command, String> {
         if self.text.is_empty() { Ok(command) } else { Err(format!("{} takes no arguments", self.name)) }
     }
+}
+
+fn join(text: &str) -> Result<Command, String> {
+    // `/join` also takes an invitation. A damaged one counts, too: `accept` says what is wrong with it.
+    let is_to_team = matches!(via::invitation::to_team(text), Ok(Some(_)) | Err(_));
+    let typed_room = || RoomName::parse_typed(text).map_err(|error| error.to_string());
+    let is_invitation = is_to_team || via::invitation::names_relay(text) || typed_room()?.is_secret();
+    if is_invitation {
+        return Ok(Command::Private(PrivateAction::Accept(Some(text.to_owned().into()))));
+    }
+    Ok(Command::Join(typed_room()?))
+}
+
+fn create_private(text: &str) -> Result<Command, String> {
+    let (rest, relay) = without_relay(text)?;
+    let (label, lifetime) = label_and_lifetime(&rest)?;
+    Ok(Command::Private(PrivateAction::Create(room(label)?, lifetime, relay)))
+}
+
+fn move_on(text: &str) -> Result<Command, String> {
+    let moving = Moving::parse(text)?;
+    Ok(Command::Private(PrivateAction::Move(moving)))
 }
 
 fn room(text: &str) -> Result<RoomName, String> {

@@ -48,22 +48,74 @@ pub(crate) fn corrected(line: &str) -> Option<(String, String)> {
     // How many words come before the name, and which words end it.
     let (start, keywords): (usize, &[&str]) = match (slash.name(), *words.get(1)?) {
         ("/team", "create" | "room" | "archive") => (2, &[]),
-        ("/private", _) => (1, &["keep", "via"]),
-        ("/move", _) => (1, &["with", "without", "yes"]),
+        ("/private", _) => (1, NameField::Private.keywords()),
+        ("/move", _) => (1, NameField::Move.keywords()),
         _ if slash.takes_room() => (1, &[]),
         _ => return None,
     };
     let (command, rest) = words.split_at(start);
+    let (name, argument) = corrected_argument(rest, keywords)?;
+    Some((name, format!("{} {argument}", command.join(" "))))
+}
+
+/// Returns the suggestion for the name before the first option or keyword, and all the words with that name.
+fn corrected_argument(words: &[&str], keywords: &[&str]) -> Option<(String, String)> {
     let is_option = |word: &&str| (*word != "-" && word.starts_with(['-', '–', '—'])) || keywords.contains(word);
-    let (typed, options) = rest.split_at(rest.iter().position(is_option).unwrap_or(rest.len()));
+    let (typed, options) = words.split_at(words.iter().position(is_option).unwrap_or(words.len()));
     let name = suggest(&typed.join(" "))?;
-    let line = [command, &[&*name], options].concat().join(" ");
-    Some((name, line))
+    let argument = [&[&*name], options].concat().join(" ");
+    Some((name, argument))
+}
+
+/// A field of a form that takes a room's name. As after its slash command, options may follow: "team without bob".
+#[derive(Clone, Copy)]
+pub enum NameField {
+    Join,
+    Private,
+    Move,
+}
+
+impl NameField {
+    /// Returns the command for what a person has written. "Design Team" stands for `design-team`.
+    pub fn read(self, text: &str) -> Result<Command, String> {
+        let text = text.trim();
+        if text.is_empty() {
+            return Err("the room needs a name".to_owned());
+        }
+        let as_written = self.parse(text);
+        if as_written.is_ok() && !text.contains('#') {
+            return as_written;
+        }
+        let words: Vec<&str> = text.split_whitespace().collect();
+        let Some((name, argument)) = corrected_argument(&words, self.keywords()) else { return as_written };
+        match self.parse(&argument) {
+            Ok(meant) if !has_stray_option(&words) => Ok(meant),
+            _ => as_written.map_err(|why| format!("{why}; try {name}")),
+        }
+    }
+
+    fn parse(self, text: &str) -> Result<Command, String> {
+        match self {
+            Self::Join => slash::join(text),
+            Self::Private => slash::create_private(text),
+            Self::Move => slash::move_on(text),
+        }
+    }
+
+    /// The words that end the name.
+    fn keywords(self) -> &'static [&'static str] {
+        match self {
+            Self::Join => &[],
+            Self::Private => &["keep", "via"],
+            Self::Move => &["with", "without", "yes"],
+        }
+    }
 }
 
 /// Returns a person's line with the name that they mean, if that is another. `known` are the rooms that they can see.
 pub fn meant(line: &str, known: &[RoomName]) -> Option<String> {
-    if line.contains('\n') || has_stray_option(line) {
+    let argument: Vec<&str> = line.split_whitespace().skip(1).collect();
+    if line.contains('\n') || has_stray_option(&argument) {
         return None;
     }
     let (_, corrected) = corrected(line)?;
@@ -80,13 +132,12 @@ pub fn meant(line: &str, known: &[RoomName]) -> Option<String> {
 
 /// Whether a part of the name may be an option that lacks its keyword: `/private plans 7d`, or `/move team bot yes`.
 /// What such a line does cannot be undone, so it is not corrected. It fails, and the error suggests the name.
-fn has_stray_option(line: &str) -> bool {
-    let words: Vec<&str> = line.split_whitespace().collect();
+fn has_stray_option(words: &[&str]) -> bool {
     let is_confirmed = words.iter().any(|word| ["yes", "-y", "--yes"].contains(&&*word.to_lowercase()));
     let mut options = words.iter().map(|word| word.trim_start_matches(['-', '–', '—']));
     let has_keep = options.any(|option| option == "keep" || option.starts_with("keep="));
-    // A time can begin only after the command and the first word of the name.
-    let has_lifetime = (2..words.len()).any(|at| units::lifetime(&words[at..].join(" ")).is_ok());
+    // A time can begin only after the first word of the name.
+    let has_lifetime = (1..words.len()).any(|at| units::lifetime(&words[at..].join(" ")).is_ok());
     is_confirmed || (has_lifetime && !has_keep)
 }
 

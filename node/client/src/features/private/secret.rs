@@ -56,6 +56,11 @@ pub(super) fn texts_after<'a>(text: &'a str, room: &'a RoomName) -> impl Iterato
     all(text).filter(move |found| found.room.as_ref() == Some(room)).filter_map(|found| text.get(found.digits.end..))
 }
 
+/// Whether a text has an invitation in it, or only its secret, perhaps with a typo.
+pub(crate) fn has_invitation(text: &str) -> bool {
+    find(text).is_some() || has_digits(text)
+}
+
 /// Whether a text has a relay's address in it, perhaps with a typo.
 pub fn has_relay_address(text: &str) -> bool {
     RelayAddress::secret_in(text).is_some()

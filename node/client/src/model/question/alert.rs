@@ -11,12 +11,14 @@ use distchat_node::{
 };
 
 use super::{Answer, Question, former, old_key};
+use crate::base::hints::Hints;
+use crate::base::room_kind::RoomKind;
 use crate::features::devices::DeviceAction;
 use crate::features::devices::report::asking;
 use crate::features::homes::HomeAction;
 use crate::features::homes::report::{networks, who};
 use crate::features::private::PrivateAction;
-use crate::features::private::report::{has_plain_name, moved_on, moved_on_briefly, nick, person, retired};
+use crate::features::private::report::{after_move, has_plain_name, moved_on, moved_on_briefly, nick, person, retired};
 use crate::features::private::via::Via;
 use crate::features::private::{self, via};
 use crate::features::team::TeamAction;
@@ -50,25 +52,44 @@ pub struct Alert {
     pub answers: Vec<Answer>,
     /// Whether the question opens by itself. Otherwise only the summary is shown, until the user opens it.
     pub is_new: bool,
+    /// If others have moved on from the room, the latest of their moves.
+    pub moved: Option<Move>,
 }
 
 impl Alert {
     /// Returns an alert that leaves nothing to decide.
     pub fn notice(title: &'static str, room: &RoomName, summary: String, text: String) -> Self {
-        Self { title, room: Some(room.clone()), summary, text, hint: "", answers: Vec::new(), is_new: false }
+        Self {
+            title,
+            room: Some(room.clone()),
+            summary,
+            text,
+            hint: "",
+            answers: Vec::new(),
+            is_new: false,
+            moved: None,
+        }
     }
 
     pub fn question(&self) -> Question {
         Question { room: self.room.clone(), answers: self.answers.clone(), ..Question::new(self.title, &*self.text) }
     }
 
-    /// Returns the question about a line, if this alert is about a room that others have moved on from.
-    pub fn check(&self, line: &str, command: &Command, room: &RoomName) -> Option<Question> {
-        let has_moved = self.title == MOVED && self.room.as_ref() == Some(room);
-        if !has_moved || !command.is_for_readers() {
-            return None;
-        }
-        Some(self.question().answer("stay in this room and go ahead anyway", command.clone()).holding(line))
+    pub fn is_move_from(&self, room: &RoomName) -> bool {
+        self.moved.as_ref().is_some_and(|moved| moved.room == *room)
+    }
+
+    /// Returns the question before a command in a room that others have moved on from, if its readers get something.
+    pub(crate) fn before(&self, command: &Command) -> Option<Question> {
+        command
+            .is_for_readers()
+            .then(|| self.question().answer("stay in this room and go ahead anyway", command.clone()))
+    }
+
+    /// Returns what is said in place of that question.
+    pub(crate) fn move_warning(&self, hints: Hints) -> Option<String> {
+        let moved = self.moved.as_ref()?;
+        Some(format!("{}; {}", moved_on(moved), after_move(moved, hints)))
     }
 }
 
@@ -127,7 +148,15 @@ async fn of_gaps(node: &Client, room: &RoomName) -> Option<Alert> {
     Some(Alert { hint: via::gaps::REMEDY, ..alert })
 }
 
-pub(crate) async fn of_moves(node: &Client) -> Vec<Alert> {
+/// Returns the alert that others have moved on from this room, if any have.
+pub async fn of_move_from(node: &Client, room: &RoomName) -> Option<Alert> {
+    if !RoomKind::of(room).has_invitation() {
+        return None;
+    }
+    of_moves(node).await.into_iter().find(|alert| alert.is_move_from(room))
+}
+
+async fn of_moves(node: &Client) -> Vec<Alert> {
     let mut moves = BTreeMap::<RoomName, Vec<Move>>::new();
     for moved in node.moves().await.unwrap_or_default() {
         moves.entry(moved.room.clone()).or_default().push(moved);
@@ -204,10 +233,11 @@ fn of_held(room: &RoomName, peers: &[HeldPeer]) -> Alert {
     let count = if peers.len() == 1 { "1 person is".to_owned() } else { format!("{} people are", peers.len()) };
     let summary = format!("{count} waiting for your approval to join {room}");
     let is_new = is_any_here(peers) && peers.iter().any(|peer| peer.is_new);
-    Alert { title: HELD, room: Some(room.clone()), summary, text, hint: "/here", answers, is_new }
+    Alert { title: HELD, room: Some(room.clone()), summary, text, hint: "/here", answers, is_new, moved: None }
 }
 
-fn moved(room: RoomName, moves: &[Move]) -> Alert {
+/// Returns the alert that others have moved on from a room.
+pub fn moved(room: RoomName, moves: &[Move]) -> Alert {
     let named = || moves.iter().take(MAX_NAMED);
     let mut lines: Vec<String> = named().map(|moved| format!("{}.", moved_on(moved))).collect();
     if moves.iter().filter(|moved| !moved.is_rival).count() > 1 {
@@ -226,7 +256,8 @@ fn moved(room: RoomName, moves: &[Move]) -> Alert {
     let stay = format!("stay in this {room}, and do not ask again");
     answers.push(Answer::to_alert(stay, PrivateAction::Dismiss.into()).typed_as("/dismiss"));
     let summary = named().map(moved_on_briefly).collect::<Vec<_>>().join("; ");
-    Alert { title: MOVED, room: Some(room), summary, text: lines.join("\n"), hint, answers, is_new: false }
+    let moved = moves.last().cloned();
+    Alert { title: MOVED, room: Some(room), summary, text: lines.join("\n"), hint, answers, is_new: false, moved }
 }
 
 fn proposed_relay(proposal: &RelayProposal) -> Alert {
@@ -243,7 +274,16 @@ fn proposed_relay(proposal: &RelayProposal) -> Alert {
     let answers = vec![answer(follow, true).typed_as("/via yes"), answer("change nothing", false).typed_as("/via no")];
     let summary = via::report::proposed(proposal);
     let text = format!("{summary}.\n{}.", via::report::consequence(proposal));
-    Alert { title: RELAY, room: Some(room.clone()), summary, text, hint: "/via yes or no", answers, is_new: true }
+    Alert {
+        title: RELAY,
+        room: Some(room.clone()),
+        summary,
+        text,
+        hint: "/via yes or no",
+        answers,
+        is_new: true,
+        moved: None,
+    }
 }
 
 fn offline() -> Alert {
@@ -255,6 +295,7 @@ fn offline() -> Alert {
         hint: "/online ends that",
         answers: vec![Answer::to_alert("go online", Command::Offline(false)).typed_as("/online")],
         is_new: false,
+        moved: None,
     }
 }
 
@@ -265,7 +306,7 @@ fn link(name: &str, host: &str) -> Alert {
     ];
     let summary = format!("{name} asks to be linked");
     let text = asking(name, host);
-    Alert { title: LINK, room: None, summary, text, hint: "/link yes or no", answers, is_new: true }
+    Alert { title: LINK, room: None, summary, text, hint: "/link yes or no", answers, is_new: true, moved: None }
 }
 
 fn of_clone(clone: &Device) -> Alert {
@@ -279,6 +320,7 @@ fn of_clone(clone: &Device) -> Alert {
         hint: "/devices",
         answers: answer.into_iter().collect(),
         is_new: false,
+        moved: None,
     }
 }
 
@@ -297,6 +339,7 @@ fn retirement(contact: &Contact, offered: &[AuthorId]) -> Alert {
         hint: "/contacts",
         answers: if has_plain_name(contact) { offered.iter().map(rebind).collect() } else { Vec::new() },
         is_new: false,
+        moved: None,
     }
 }
 
@@ -318,13 +361,23 @@ fn read_by_retired(room: &RoomName, key: AuthorId) -> Alert {
         hint: "/remove it",
         answers: vec![removal],
         is_new: false,
+        moved: None,
     }
 }
 
 fn kept_out(room: &RoomName, text: String) -> Alert {
     let room = Some(room.clone());
     let summary = "others here have not let you into their room".to_owned();
-    Alert { title: "waiting for approval", room, summary, text, hint: "ask them", answers: Vec::new(), is_new: false }
+    Alert {
+        title: "waiting for approval",
+        room,
+        summary,
+        text,
+        hint: "ask them",
+        answers: Vec::new(),
+        is_new: false,
+        moved: None,
+    }
 }
 
 /// Asks the user of a profile that has not yet turned the check for home networks on or off.
@@ -345,5 +398,6 @@ fn guard_choice() -> Alert {
         hint: "/here guard on or off",
         answers,
         is_new: true,
+        moved: None,
     }
 }

@@ -47,15 +47,7 @@ pub(crate) async fn before_inviting(
     Some(question.answer("invite them anyway", invite(keys)))
 }
 
-/// Returns the question for a shell, if a conversation's name leads to a former colleague and may mean somebody else.
-pub async fn before_sending(node: &Client, to: &RoomName) -> Option<Question> {
-    let (_, text) = doubtful_addressee(node, to).await?;
-    let consent = Consent::Assumed { fallback: "it is sent" };
-    let question = Question::yes_or_no("send it to the one who has left?", consent);
-    Some(Question { title: TITLE, text, ..question.unchanged("nothing was sent").without_yes_flag() })
-}
-
-/// Like [`before_sending`], for `/msg`.
+/// Returns the question about a `/msg`, if its name leads to a former colleague and may mean somebody else.
 pub(crate) async fn before_message(node: &Client, to: &RoomName, text: &str) -> Option<Question> {
     let (addressee, doubt) = doubtful_addressee(node, to).await?;
     let by_key = RoomName::direct(&addressee.author.to_string()).ok()?;
@@ -65,7 +57,7 @@ pub(crate) async fn before_message(node: &Client, to: &RoomName, text: &str) -> 
 }
 
 /// Returns the former colleague whom a name leads to, and a text about the others whom it may mean.
-async fn doubtful_addressee(node: &Client, to: &RoomName) -> Option<(Person, String)> {
+pub(crate) async fn doubtful_addressee(node: &Client, to: &RoomName) -> Option<(Person, String)> {
     if !to.is_conversation() || people::is_exact(to.label()) {
         return None;
     }

@@ -15,7 +15,6 @@ pub(crate) mod team;
 use distchat_node::RoomName;
 
 use crate::model::command::Command;
-use crate::rpc::Client;
 
 /// A question. It can always be cancelled, which does nothing.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -136,15 +135,4 @@ impl Question {
     pub fn about(self, room: &RoomName) -> Self {
         Self { room: Some(room.clone()), ..self }
     }
-}
-
-/// Returns the question about a command for a room that others have moved on from.
-pub(crate) async fn about_moved_room(
-    node: &Client,
-    line: &str,
-    command: &Command,
-    room: &RoomName,
-) -> Option<Question> {
-    let moves = alert::of_moves(node).await;
-    moves.iter().find_map(|alert| alert.check(line, command, room))
 }

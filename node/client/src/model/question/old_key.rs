@@ -37,6 +37,7 @@ fn still_in_team(reminder: &str) -> Alert {
         hint: "quit, and repeat your `retire` command",
         answers: Vec::new(),
         is_new: false,
+        moved: None,
     }
 }
 

@@ -38,9 +38,9 @@ impl PublicJoin {
     }
 
     /// Asks who can read the room. The first answer creates it in the team, if that is possible.
-    pub fn question(self, line: &str) -> Question {
+    pub fn question(self) -> Question {
         let room = self.room;
-        let mut question = Question::new("new room", format!("Who can read {room}?")).holding(line);
+        let mut question = Question::new("new room", format!("Who can read {room}?"));
         if let Some(target) = self.team_room {
             let label = format!("everybody in the team: create {target}");
             let create = |is_private| TeamAction::Room {

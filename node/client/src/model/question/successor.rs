@@ -2,7 +2,7 @@
 
 use distchat_node::{Member, RoomName};
 
-use super::{Consent, Question};
+use super::{Consent, Question, alert};
 use crate::base::hints::Hints;
 use crate::features::private::report::member;
 use crate::features::private::roll::Roll;
@@ -54,9 +54,9 @@ pub(crate) async fn removal(node: &Client, room: &RoomName, who: &[String], roll
          place.\n{others}"
     );
     let command = Command::Agreed(Agreed::Removal(roll));
-    let no_typed_line = "";
     // If somebody else has replaced the room already, the answers are to follow them, to stay, or to remove all the same.
-    match super::about_moved_room(node, no_typed_line, &command, room).await {
+    let moved = alert::of_move_from(node, room).await;
+    match moved.and_then(|alert| alert.before(&command)) {
         Some(moved) => Question { text: format!("{text}\n{}", moved.text), ..moved },
         None => Question::new("remove", text).answer(format!("Remove {removed}"), command),
     }

@@ -3,15 +3,13 @@
 mod target;
 
 use distchat_client::base::emoji;
-use distchat_client::execute::review;
-use distchat_client::execute::review::attempt;
-use distchat_client::execute::review::typed;
+use distchat_client::execute::review::attempt::{self, LineOrigin};
+use distchat_client::execute::review::{Entry, Facts, Verdict, as_meant, review};
 use distchat_client::execute::slash;
 use distchat_client::features::private::{PrivateAction, secret};
 use distchat_client::features::team::TeamAction;
 use distchat_client::model::command::Command;
-use distchat_client::model::question::readers::PublicJoin;
-use distchat_client::model::question::{Question, switch};
+use distchat_client::model::policy::Policy;
 use distchat_client::model::report::COPIES_STAY;
 use distchat_node::{Body, Delivery, Key, Page, Post, RoomName};
 
@@ -53,7 +51,7 @@ impl App {
         if self.room_switch.is_pending() {
             return self.error_notice("the other room is not open yet, so this was not sent");
         }
-        let text = review::as_meant(&self.input.editor.take(), &self.known_rooms());
+        let text = as_meant(&self.input.editor.take(), &self.known_rooms());
         self.dismiss_notices();
         self.input.history.add(&text, self.rooms.current_name());
         let parsed = slash::read_typed(emoji::expand(&text)).command();
@@ -80,39 +78,37 @@ impl App {
     /// Asks about an entered text that may be a slip, and returns whether it has asked. `command` is `None` for an invalid text.
     fn ask_if_doubtful(&mut self, text: &str, command: Option<&Command>) -> bool {
         let room = self.rooms.current_name().cloned();
-        let about_text = typed::check(text, command, room.as_ref());
-        let about_join = command.and_then(|command| self.check_join(text, command));
-        let about_room = command.and_then(|command| self.check_room(text, command));
+        let open_rooms: Vec<RoomName> = self.rooms.names().cloned().collect();
+        let facts = Facts {
+            open_rooms: &open_rooms,
+            moved: room.as_ref().and_then(|room| self.alerts.move_from(room)),
+            expects_other_room: self.room_switch.is_room_in_doubt(),
+            ..Facts::new(room.as_ref(), &self.node.teams)
+        };
+        let verdict = review(Entry::Line { line: text, command }, &facts, Policy::CHAT);
 
-        // This comes after `check_room`, because it concerns only the texts that follow.
-        let tries_to_switch =
-            about_join.is_some() || attempt::is_attempt(text, room.as_ref(), attempt::LineOrigin::Screen);
-        if tries_to_switch {
+        // This comes after the review, because it concerns only the texts that follow.
+        let is_doubtful_join = matches!((&verdict, command), (Verdict::Ask(_), Some(Command::Join(_))));
+        if is_doubtful_join || attempt::is_attempt(text, room.as_ref(), LineOrigin::Screen) {
             self.room_switch.user_expects_other_room();
         }
-
-        let Some(question) = about_text.or(about_join).or(about_room) else { return false };
-        self.ask(room, question);
-        true
-    }
-
-    /// Returns a question if `/join plans` would open a public room, though the user may mean `p/plans` or `acme/plans`.
-    fn check_join(&self, text: &str, command: &Command) -> Option<Question> {
-        let rooms: Vec<RoomName> = self.rooms.names().cloned().collect();
-        let public_join = PublicJoin::of(command, self.rooms.current_name(), &rooms, &self.node.teams);
-        let about_namesake = switch::check_join(text, command, &rooms, &self.node.teams);
-        about_namesake.or_else(|| public_join.map(|join| join.question(text)))
-    }
-
-    /// Returns a question if the text may be meant for another room than the current one.
-    fn check_room(&self, text: &str, command: &Command) -> Option<Question> {
-        let room = self.rooms.current_name()?;
-        if self.room_switch.is_room_in_doubt()
-            && let Some(question) = switch::check(text, command, room)
-        {
-            return Some(question);
+        match verdict {
+            Verdict::GoOn => false,
+            Verdict::Warn(warnings) => {
+                for warning in &warnings {
+                    self.notice(warning);
+                }
+                false
+            }
+            Verdict::Ask(question) => {
+                self.ask(room, *question);
+                true
+            }
+            Verdict::Refuse(problem) => {
+                self.error_notice(&problem.message);
+                true
+            }
         }
-        self.alerts.check(text, command, room)
     }
 
     /// Returns the rooms that are open, joined or suggested.
@@ -246,7 +242,7 @@ impl App {
 
     /// Carries out a command, or prepares the chat for it and passes it to the outbox.
     pub(super) fn command(&mut self, mut command: Command) {
-        // If the room was in doubt, `check_room` has stopped such a command, and the user has chosen to go ahead.
+        // If the room was in doubt, the review has stopped such a command, and the user has chosen to go ahead.
         if command.acts_here() {
             self.room_switch.user_knows_room();
         }

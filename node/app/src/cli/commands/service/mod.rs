@@ -20,7 +20,6 @@ use distchat_client::output::printer::Printer;
 use distchat_client::rpc::exit::{self, Failure, IN_USE};
 use distchat_client::rpc::{Client, FrontEnd, running_node};
 
-use super::context::IfNewRoom;
 use super::web::{self, Addresses, Web, opener};
 use super::{Context, Verb};
 use crate::cli::args::Args;
@@ -185,7 +184,7 @@ impl<'a> NodelessContext<'a> {
             resolved?;
             context.warn_of_profile().await?;
             let named = if context.args.rooms_are_given { context.args.rooms.clone() } else { Vec::new() };
-            context.warn_of_rooms(named, IfNewRoom::GoOn).await?;
+            context.review_rooms(named).await?;
             web::join_rooms(&mut context, None).await
         };
         let joined = joining.await;

@@ -18,7 +18,6 @@ use distchat_client::rpc::exit::Failure;
 use distchat_node::{RoomName, StateChange};
 use distchat_web::{self, CODE_MINUTES, LinkProgress, PublicUrl, Server, WebOptions};
 
-use super::context::IfNewRoom;
 use super::linking::from_page::{CopiedProfile, PageLinker};
 use super::{Context, Verb};
 use crate::cli::{self, kept};
@@ -138,7 +137,7 @@ impl Web {
         };
         if let Some(room) = &self.guests {
             secret::check_room(&context.client, room).await?;
-            context.warn_of_rooms(vec![room.clone()], IfNewRoom::GoOn).await?;
+            context.review_rooms(vec![room.clone()]).await?;
         }
         let events = context.client.events().await;
         join_rooms(context, self.guests.clone()).await?;
