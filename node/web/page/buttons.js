@@ -11,7 +11,7 @@ async function send(request) {
   try {
     return await call("press", request);
   } catch (error) {
-    if (error instanceof Problem) throw new Problem(error.code, exactWords(error.message));
+    if (error instanceof Problem) throw new Problem(error.code, exactWords(error.notice));
     throw error;
   }
 }

@@ -32,7 +32,7 @@ import { isFor } from "./transcript/line.js";
 import { calledName } from "./transcript/markup.js";
 import { Transcript } from "./transcript/transcript.js";
 import { Typing } from "./typing.js";
-import { COPIES_STAY, indexTitles, roomLabel } from "./words.js";
+import { COPIES_STAY, indexTitles, roomLabel, typedWords } from "./words.js";
 
 /** @import { About, Button, Input, Line, Member, Output, Push, State } from "./types.js" */
 /** @import { Reader } from "./transcript/line.js" */
@@ -98,7 +98,7 @@ export class Chat {
         if (output.entered && !thread) this.#composer.carryOver(room ?? "", output.entered);
         const [typedCommand = ""] = "line" in input ? input.line.split(" ") : [];
         // Whoever types a command is told the names and commands to type next.
-        const notices = OTHER_COMMAND.test(typedCommand) ? output.notices : output.notices.map(plainWords);
+        const notices = output.notice_parts.map(OTHER_COMMAND.test(typedCommand) ? typedWords : plainWords);
         this.#showOutput(room ?? "", typedCommand, { ...output, notices });
       },
     });
@@ -260,13 +260,14 @@ export class Chat {
   };
 
   /**
-   * Rewords the notices of a button. They may name somebody who has only just become a contact.
+   * Words the notices of a button. They may name somebody who has only just become a contact.
    * @type {(output: Output) => Promise<string[]>}
    */
-  async plainNotices({ notices }) {
-    const namesContact = notices.some((text) => text.includes("dm/"));
+  async plainNotices({ notice_parts }) {
+    const parts = notice_parts.flatMap((notice) => notice.parts);
+    const namesContact = parts.some((part) => part.part === "room" && part.room.startsWith("dm/"));
     if (namesContact) await this.#showWaiting().catch(tryLater);
-    return notices.map(plainWords);
+    return notice_parts.map(plainWords);
   }
 
   /** @type {(room: string, title: string, output: Output) => void} */
@@ -275,7 +276,7 @@ export class Chat {
     else if (left && room === this.room) this.open(siblingRoom(room, this.rooms) ?? "");
     if (hits.length)
       void attempt(async () => (await import("./lists/room.js")).showLines(this, title, hits[0]?.room ?? room, hits));
-    else if (form === "toasts") data.forEach((text) => toast(plainWords(text)));
+    else if (form === "toasts") notices.forEach((text) => toast(text));
     else if (form === "banners") notices.forEach(keepResult);
     else if (data.length) openDialog(title, h("pre", {}, data.join("\n")), ...notices.map((text) => h("p", {}, text)));
     else notices.forEach((text) => toast(text));
@@ -303,7 +304,7 @@ export class Chat {
         this.#receiveState(push);
         break;
       case "teams":
-        if (push.news) toast(plainWords(push.news));
+        if (push.news_parts) toast(plainWords(push.news_parts));
         this.#loadTeams();
         break;
       case "lines":
@@ -319,10 +320,10 @@ export class Chat {
         this.#takeCount(push);
         break;
       case "notice":
-        errorToast(plainWords(push.text));
+        errorToast(plainWords(push.text_parts));
         break;
       case "news":
-        toast(plainWords(push.text));
+        toast(plainWords(push.text_parts));
         break;
       case "inbox":
         void this.#showWaiting().catch(tryLater);

@@ -2,7 +2,7 @@
 
 import { sleep } from "./dom.js";
 import { followVersion } from "./update.js";
-import { withTitles } from "./words.js";
+import { typedWords } from "./words.js";
 
 /** @import { Operations, Push } from "./types.js" */
 
@@ -16,10 +16,12 @@ export class Problem extends Error {
   /**
    * @param {string} code
    * @param {string} message
+   * @param {import("./types.js").Notice} notice The message as the program has taken it apart.
    */
-  constructor(code, message) {
-    super(withTitles(message));
+  constructor(code, message, notice = { parts: [{ part: "words", text: message }] }) {
+    super(message);
     this.code = code;
+    this.notice = notice;
   }
 }
 
@@ -133,7 +135,9 @@ function connect(onPush, onStatus) {
       socket = own;
       if (message.push) onPush(message);
       else if (message.problem)
-        openCalls.get(message.id)?.reject(new Problem(message.problem.code, message.problem.message));
+        openCalls
+          .get(message.id)
+          ?.reject(new Problem(message.problem.code, typedWords(message.problem_parts), message.problem_parts));
       else openCalls.get(message.id)?.resolve(/** @type {never} */ (message.answer));
       openCalls.delete(message.id);
       if (isFirst) onStatus("up");

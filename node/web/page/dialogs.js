@@ -4,7 +4,7 @@ import { catchBack, closeOnBack } from "./back.js";
 import { tryLater } from "./connection.js";
 import { announceCover } from "./cover.js";
 import { attempt, button, byId, h, sleep, svg } from "./dom.js";
-import { capitalized, withTitles, withoutCommand } from "./words.js";
+import { capitalized, typedWords } from "./words.js";
 
 /** @import { Child } from "./dom.js" */
 /** @import { Question } from "./types.js" */
@@ -118,24 +118,24 @@ export function confirm(title, explanation, label, action) {
 /**
  * Asks the program's question, and returns the answer, or null if the user cancels. A user who types on must not answer, so
  * no button has the focus.
- * @type {(question: Omit<Question, "invitees">, reword?: (text: string) => string) => Promise<string | null>}
+ * @type {(question: Omit<Question, "invitees" | "text">, word?: (notice: import("./types.js").Notice) => string) => Promise<string | null>}
  */
-export function choose({ title, text, answers }, reword = withTitles) {
+export function choose({ title, text_parts, answers, answer_parts }, word = typedWords) {
   return new Promise((resolve) => {
     const explanation = h(
       "div",
       { tabindex: "-1", autofocus: true },
-      ...text.map((line) => h("p", { class: "paragraph" }, reword(line))),
+      ...text_parts.map((line) => h("p", { class: "paragraph" }, word(line))),
     );
     const { close, closed } = openDialog(
       capitalized(title),
       explanation,
       button("Cancel", () => close(), { class: "primary" }),
-      ...answers.map((answer) =>
+      ...answer_parts.map((label, at) =>
         button(
-          reword(withoutCommand(answer)),
+          word(label),
           () => {
-            resolve(answer);
+            resolve(answers[at] ?? null);
             close();
           },
           { class: "answer" },

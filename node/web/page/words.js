@@ -98,26 +98,22 @@ export function indexTitles(open) {
 export const titleWithPrefix = (room) => room.slice(0, room.indexOf("/") + 1) + roomTitle(room);
 
 /**
- * Words a text of the program as `TeamRooms::with_titles` does: a private room goes by its title, and in a command by the
- * name to type. From the first quotation on, the text stays as it is.
- * @type {(text: string) => string}
+ * Words a part of a notice as a terminal does: a private room goes by its title, and in a command by the name to type.
+ * @type {(part: import("./types.js").NoticePart) => string}
  */
-export function withTitles(text) {
-  return text.replace(/[^\s`(]+-[0-9a-f]{6,}/g, (name, /** @type {number} */ start) => {
-    const room = privateRooms.get(name);
-    const before = text.slice(0, start);
-    if (!room || /["“<]/.test(before)) return name;
-    const isCommand = before.split("`").length % 2 === 0 || /\/(join|restart) $/.test(before);
-    if (isCommand) return room.typed;
-    return room.group ? roomTitle(name) : titleWithPrefix(name);
-  });
+export function typedPart(part) {
+  if (!("room" in part)) return part.text;
+  const room = privateRooms.get(part.room);
+  if (!room) return part.text;
+  if (part.part === "argument") return room.typed;
+  return room.group ? roomTitle(part.room) : titleWithPrefix(part.room);
 }
 
 /**
- * An answer may end in the command that a terminal's user types for it.
- * @type {(answer: string) => string}
+ * Words a notice for somebody who has typed a command, and needs the names to type next.
+ * @type {(notice: import("./types.js").Notice) => string}
  */
-export const withoutCommand = (answer) => answer.replace(/ \(\/[^()]*\)$/, "");
+export const typedWords = ({ parts }) => parts.map(typedPart).join("");
 
 /**
  * Returns the first digits of a key, by which users tell people of the same name apart.

@@ -1,6 +1,7 @@
 //! What the owner should know or decide: the node's alerts, requests and invitations.
 
 use distchat_client::base::clock;
+use distchat_client::base::notice::Notice;
 use distchat_client::features::private::report::{destination, moved_on, nick};
 use distchat_client::features::private::{self, via};
 use distchat_client::model::question::alert;
@@ -23,7 +24,9 @@ pub(super) struct Alert {
     room: Option<RoomName>,
     title: &'static str,
     summary: String,
+    summary_parts: Notice,
     text: Vec<String>,
+    text_parts: Vec<Notice>,
     choices: Vec<Choice>,
     /// For a page of release 0.6: each label with the line that a user would type for it.
     answers: Vec<(String, String)>,
@@ -34,7 +37,27 @@ pub(super) struct Alert {
 #[derive(Clone, PartialEq, Serialize)]
 struct Choice {
     label: String,
+    label_parts: Notice,
     button: Button,
+}
+
+impl Alert {
+    /// Returns an alert about the whole profile, with nothing to decide.
+    fn new(title: &'static str, summary: &str, text: &str) -> Self {
+        let summary = escaped(summary);
+        let text: Vec<String> = text.lines().map(escaped).collect();
+        Self {
+            room: None,
+            title,
+            summary_parts: Notice::read(&summary),
+            summary,
+            text_parts: text.iter().map(|line| Notice::read(line)).collect(),
+            text,
+            choices: Vec::new(),
+            answers: Vec::new(),
+            is_new: false,
+        }
+    }
 }
 
 impl From<alert::Alert> for Alert {
@@ -43,22 +66,16 @@ impl From<alert::Alert> for Alert {
         let mut answers = Vec::new();
         for answer in alert.answers {
             let label = escaped(&answer.full_label());
+            let label_parts = Notice::read(&escaped(&answer.label));
             let Some(button) = Button::for_answer(answer.command) else {
                 tracing::error!(alert.title, "the page has no button for an answer to this alert");
                 continue;
             };
             answers.extend(compat::line_of_answer(&button).map(|line| (label.clone(), line)));
-            choices.push(Choice { label, button });
+            choices.push(Choice { label, label_parts, button });
         }
-        Self {
-            room: alert.room,
-            title: alert.title,
-            summary: escaped(&alert.summary),
-            text: alert.text.lines().map(escaped).collect(),
-            choices,
-            answers,
-            is_new: alert.is_new,
-        }
+        let told = Self::new(alert.title, &alert.summary, &alert.text);
+        Self { room: alert.room, choices, answers, is_new: alert.is_new, ..told }
     }
 }
 
@@ -71,6 +88,7 @@ pub(super) struct Waiting {
     label: Option<String>,
     /// Who has moved on, if that room is a successor.
     moved: Option<String>,
+    moved_parts: Option<Notice>,
     /// Selects an invitation to accept or decline.
     id: Option<String>,
     /// The name under which a request comes, if another contact has it.
@@ -108,11 +126,13 @@ pub(super) async fn waiting(node: &Client) -> Result<Vec<Waiting>, Problem> {
     let moves = node.moves().await.unwrap_or_default();
     for invitation in node.invitations().await? {
         let moved = moves.iter().find(|moved| moved.invitation == Some(invitation.key));
+        let moved = moved.map(|moved| escaped(&moved_on(moved)));
         waiting.push(Waiting {
             room: invitation.via.clone(),
             author: invitation.from.author,
             label: Some(escaped(destination(&invitation))),
-            moved: moved.map(|moved| escaped(&moved_on(moved))),
+            moved_parts: moved.as_deref().map(Notice::read),
+            moved,
             id: Some(invitation.key.id.to_string()),
             namesake: None,
             relay: invitation.relay.as_deref().map(escaped),
@@ -127,6 +147,7 @@ pub(super) async fn waiting(node: &Client) -> Result<Vec<Waiting>, Problem> {
             author: contact.author,
             label: None,
             moved: None,
+            moved_parts: None,
             id: None,
             namesake,
             relay: None,
@@ -157,17 +178,14 @@ async fn outdated(web: &Web) -> Option<Alert> {
     if !service.is_outdated().await {
         return None;
     }
-    Some(Alert {
-        room: None,
-        title: "update",
-        summary: format!(
-            "DistributedChat was updated or moved, but the old version still runs. {how_to_stop}, and open it again."
-        ),
-        text: vec!["Closing this page does not end the old version. Your messages and settings stay.".to_owned()],
-        choices: Vec::new(),
-        answers: Vec::new(),
-        is_new: false,
-    })
+    let summary = format!(
+        "DistributedChat was updated or moved, but the old version still runs. {how_to_stop}, and open it again."
+    );
+    Some(Alert::new(
+        "update",
+        &summary,
+        "Closing this page does not end the old version. Your messages and settings stay.",
+    ))
 }
 
 /// This and [`future`] are alerts only on the page. The terminal chat shows them in its status lines.

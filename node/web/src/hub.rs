@@ -5,8 +5,11 @@ use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
 use axum::extract::ws::Utf8Bytes;
+use distchat_client::base::notice::Notice;
 use distchat_client::features::private::report::{destination, person};
 use distchat_client::features::team::mentions::MentionChecks;
+use distchat_client::features::team::report::news as team_news;
+use distchat_client::features::team::rooms::TeamRooms;
 use distchat_client::model::report::{self, Report};
 use distchat_client::rpc::{Events, Notification};
 use distchat_node::{
@@ -75,10 +78,12 @@ pub(super) enum Push {
     },
     Notice {
         text: String,
+        text_parts: Notice,
     },
     /// Unlike a notice, this is no warning.
     News {
         text: String,
+        text_parts: Notice,
     },
     /// The invitations or contact requests have changed.
     Inbox,
@@ -96,6 +101,7 @@ pub(super) enum Push {
     /// A team has changed. `news` says what somebody else has done.
     Teams {
         news: Option<String>,
+        news_parts: Option<Notice>,
     },
     /// Who is typing in a room. This is repeated while anybody is.
     Typing {
@@ -162,7 +168,13 @@ impl Hub {
     }
 
     fn notice(&self, text: &str) {
-        self.push(Audience::Owner, &Push::Notice { text: escaped(text) });
+        self.notice_with_titles(text, &TeamRooms::default());
+    }
+
+    /// For a notice that may call a private room by its title.
+    fn notice_with_titles(&self, text: &str, teams: &TeamRooms) {
+        let text = escaped(text);
+        self.push(Audience::Owner, &Push::Notice { text_parts: teams.read_notice(&text), text });
     }
 }
 
@@ -185,7 +197,8 @@ async fn push_missed_mentions(web: &Web) {
             },
             Some(notices) = checks.next() => {
                 if !notices.is_empty() {
-                    web.hub.notice(&notices.join("; "));
+                    let teams = TeamRooms::read(&web.node).await.unwrap_or_default();
+                    web.hub.notice_with_titles(&notices.join("; "), &teams);
                 }
             }
         }
@@ -236,10 +249,8 @@ impl UpdateBatch {
             Update::State(StateChange::Lifetime { .. } | StateChange::Forgotten(_)) => load_profile_state(web).await,
             Update::Team { team, event } => {
                 let event = event.filter(|event| event.by.author != web.node.author());
-                let news = event.map(|event| {
-                    escaped(&distchat_client::features::team::unlisted::news(&team, *event, web.node.author()))
-                });
-                web.hub.push(Audience::Owner, &Push::Teams { news });
+                let news = event.map(|event| escaped(&team_news(&team, *event, web.node.author())));
+                web.hub.push(Audience::Owner, &Push::Teams { news_parts: news.as_deref().map(Notice::read), news });
             }
             Update::Presence { room, typing } => {
                 for audience in audiences(web, &room) {
@@ -373,7 +384,7 @@ fn handle_for_owner(hub: &Hub, update: Update) {
             lock(&hub.synced).retain(|(peer, _), _| *peer != peer_id);
         }
         Some(Report::Event(Event::Warning { message, .. })) => hub.notice(&message),
-        Some(Report::Notice(text)) => hub.push(Audience::Owner, &Push::News { text }),
+        Some(Report::Notice(text)) => hub.push(Audience::Owner, &Push::News { text_parts: Notice::read(&text), text }),
         Some(Report::Event(Event::ClockOff { offset_ms })) => hub.notice(&report::clock_off(offset_ms)),
         Some(Report::Event(Event::Forked { room, author })) => hub.notice(&report::forked(&room, &author.short())),
         _ => {}

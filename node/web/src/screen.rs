@@ -225,7 +225,7 @@ impl OwnerParts {
                 },
                 alerts = self.page_alerts.changed() => self.banners.of_page = Some(alerts),
                 _ = self.waiting.changed() => return Push::Inbox,
-                _ = self.teams.changed() => return Push::Teams { news: None },
+                _ = self.teams.changed() => return Push::Teams { news: None, news_parts: None },
                 Some(first) = event => {
                     self.follow_all(&first);
                     continue;

@@ -6,6 +6,7 @@ use std::time::Duration;
 use axum::body::Bytes;
 use axum::extract::ws::{Message, Utf8Bytes, WebSocket, WebSocketUpgrade};
 use axum::response::Response;
+use distchat_client::features::team::rooms::TeamRooms;
 use distchat_client::rpc::Problem;
 use distchat_node::{AuthorId, NotifyLevel, RoomInfo, RoomName, RoomRef, RoomState, SyncState};
 use futures::StreamExt;
@@ -253,13 +254,14 @@ async fn answer(caller: Caller, text: Utf8Bytes) -> String {
     // Invalid JSON becomes `null`, which is refused as an unknown operation.
     let mut request: Value = serde_json::from_str(&text).unwrap_or_default();
     let id = request.as_object_mut().and_then(|fields| fields.remove("id")).unwrap_or_default();
-    match caller.perform(request).await {
-        Ok(answer) => format!(r#"{{"id":{id},"answer":{answer}}}"#),
+    let problem = match caller.perform(request).await {
+        Ok(answer) => return format!(r#"{{"id":{id},"answer":{answer}}}"#),
         // The page keeps a message for the next start only if the error's code is `closed`.
-        Err(_) if caller.web.has_ended() => {
-            let problem = Problem::new("closed", "DistributedChat has quit");
-            json!({"id": id, "problem": problem}).to_string()
-        }
-        Err(problem) => json!({"id": id, "problem": problem}).to_string(),
-    }
+        Err(_) if caller.web.has_ended() => Problem::new("closed", "DistributedChat has quit"),
+        Err(problem) => problem,
+    };
+    // Only a name with a slash can be a private room's title.
+    let teams = if problem.message.contains('/') { caller.teams().await } else { TeamRooms::default() };
+    let parts = teams.read_notice(&problem.message);
+    json!({"id": id, "problem": problem, "problem_parts": parts}).to_string()
 }

@@ -11,6 +11,7 @@ pub mod http;
 pub mod markup;
 pub mod memory;
 pub mod names;
+pub mod notice;
 pub mod plural;
 pub mod room_kind;
 pub mod stdio;

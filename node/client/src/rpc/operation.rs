@@ -171,4 +171,4 @@ macro_rules! operations {
     };
     (@room_stub $($declaration:tt)*) => {};
 }
-pub use crate::operations;
+pub use operations;

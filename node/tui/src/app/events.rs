@@ -5,7 +5,7 @@ use std::sync::Arc;
 use distchat_client::base::escape::visible_start;
 use distchat_client::base::hints::Hints;
 use distchat_client::features::private::report::PrivateReport;
-use distchat_client::features::team::unlisted;
+use distchat_client::features::team::report::news;
 use distchat_client::model::question::Question;
 use distchat_client::model::report::{self, Report};
 use distchat_node::{AuthorId, Change, Concern, Event, Line, RoomName, RoomState, TeamEventKind, Trace, Update};
@@ -35,7 +35,7 @@ impl App {
             Update::Presence { room, typing } => return self.presence_changed(room, &typing),
             Update::Trace { room, trace } => return self.add_trace(&room, trace),
             Update::Team { team, event: Some(event) } if matches!(event.kind, TeamEventKind::Added { .. }) => {
-                return self.notice(&unlisted::news(&team, *event, self.own));
+                return self.notice(&news(&team, *event, self.own));
             }
             update => Report::of(update),
         };

@@ -237,7 +237,7 @@ export class Outbox {
       if (code === "rebound") await this.#partners.refresh().catch(tryLater);
       // Only whoever types a command is told the names and commands to type next.
       const isCommand = "line" in item.input && /^\/(?!\/)/.test(item.input.line);
-      errorToast(isCommand ? messageOf(error) : exactWords(messageOf(error)));
+      errorToast(error instanceof Problem && !isCommand ? exactWords(error.notice) : messageOf(error));
       // The program has refused it, so this attempt does not count.
       item.again = again;
       return code === "rate-limit" ? "later" : null;

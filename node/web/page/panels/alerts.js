@@ -9,8 +9,10 @@ import { exactWords, plainWords } from "../notices.js";
 /** @import { Command } from "../buttons.js" */
 
 /** @type {(alert: Alert, command: Command) => Promise<void>} */
-async function decide({ room, title, text, choices }, command) {
-  const label = await choose({ title, text, answers: choices.map((choice) => choice.label) }, exactWords);
+async function decide({ room, title, text_parts, choices }, command) {
+  const answers = choices.map((choice) => choice.label);
+  const answer_parts = choices.map((choice) => choice.label_parts);
+  const label = await choose({ title, text_parts, answers, answer_parts }, exactWords);
   const chosen = choices.find((choice) => choice.label === label);
   if (chosen) await command(chosen.button, room ?? undefined);
 }
@@ -29,12 +31,12 @@ export function showAlerts(present, currentRoom, command) {
     return h(
       "p",
       { class: "banner" },
-      h("bdi", {}, plainWords(alert.summary)),
+      h("bdi", {}, plainWords(alert.summary_parts)),
       " ",
       button(alert.choices.length ? "Review" : "Details", ask),
     );
   };
-  const summaries = shown.map((alert) => plainWords(alert.summary));
+  const summaries = shown.map((alert) => plainWords(alert.summary_parts));
   update(byId("alerts"), [shown, summaries], () => shown.map(banner));
 }
 
@@ -46,5 +48,5 @@ export async function movesOf(room) {
   const alerts = await call("alerts", { room });
   const unrelated = ["relay", "clocks", "missing days"];
   const aboutReaders = alerts.filter((alert) => alert.room === room && !unrelated.includes(alert.title));
-  return aboutReaders.flatMap((alert) => alert.text.map(plainWords)).join(" ");
+  return aboutReaders.flatMap((alert) => alert.text_parts.map(plainWords)).join(" ");
 }

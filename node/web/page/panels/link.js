@@ -91,8 +91,8 @@ async function forgetResult() {
 }
 
 /** @type {(result: Extract<LinkProgress, {step: "done"}>) => void} */
-function showLinked({ from, missing, kept, keeps_disappearing }) {
-  const notCopied = `Not copied: ${plainWords(missing.join(", "))}. Save what you need before you wipe the other computer.`;
+function showLinked({ from, missing, missing_parts, kept, keeps_disappearing }) {
+  const notCopied = `Not copied: ${missing_parts.map(plainWords).join(", ")}. Save what you need before you wipe the other computer.`;
   const disappearing = keeps_disappearing && " Its disappearing messages stay until you delete that folder.";
   const { closed } = openDialog(
     "This computer is linked",

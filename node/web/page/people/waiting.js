@@ -26,7 +26,7 @@ function askToRebind(name, author, command) {
 }
 
 /** @type {(chat: Chat, waiting: Waiting) => HTMLElement} */
-export function renderWaiting(chat, { room, author, label, moved, id, namesake, relay, team, obstacle }) {
+export function renderWaiting(chat, { room, author, label, moved_parts, id, namesake, relay, team, obstacle }) {
   const { command, joinTeam } = chat;
   const accept = () => {
     if (id) return team ? joinTeam(id) : command({ do: "accept", invitation: id });
@@ -47,7 +47,7 @@ export function renderWaiting(chat, { room, author, label, moved, id, namesake, 
   return h(
     "div",
     { class: "card" },
-    moved ? h("p", {}, h("bdi", {}, `${plainWords(moved)}.`)) : h("p", {}, ...who, ...what),
+    moved_parts ? h("p", {}, h("bdi", {}, `${plainWords(moved_parts)}.`)) : h("p", {}, ...who, ...what),
     obstacle && h("p", {}, `It was not accepted automatically, because ${obstacle}.`),
     relay !== null && h("p", {}, `It uses the relay ${relay}, which sees your IP address.`),
     namesake !== null &&

@@ -2,7 +2,7 @@
 
 import { call } from "../connection.js";
 import { button, h, messageOf, timeFormat, update } from "../dom.js";
-import { reworded } from "../notices.js";
+import { worded } from "../notices.js";
 import { personName, shortKey, withoutPrefix } from "../words.js";
 import { row } from "./fields.js";
 import { isAdmin } from "./list.js";
@@ -59,10 +59,10 @@ export function membersTab(dialog, name) {
 export function changesTab(dialog, name) {
   const element = h("ul");
   /** @type {(event: Team["log"][0]) => HTMLElement} */
-  const entry = ({ text, time_ms }) =>
+  const entry = ({ text_parts, time_ms }) =>
     // The time is its author's word, and may be no date at all.
     row(
-      [h("bdi", {}, reworded(text, withoutPrefix))],
+      [h("bdi", {}, worded(text_parts, withoutPrefix))],
       !isNaN(new Date(time_ms).getTime()) && h("small", {}, dateTime(time_ms)),
     );
   const draw = (/** @type {Team["log"]} */ log) => update(element, log, () => log.map(entry).reverse());

@@ -3,6 +3,7 @@
 
 use std::sync::Mutex;
 
+use distchat_client::base::notice::Notice;
 use distchat_client::rpc::{Problem, operations};
 use distchat_node::{DeviceError, LinkCode, Secret};
 use serde::Serialize;
@@ -43,6 +44,8 @@ pub enum LinkProgress {
     Done {
         from: String,
         missing: Vec<String>,
+        /// [`Linking::report`] fills this from `missing`.
+        missing_parts: Vec<Notice>,
         kept: String,
         keeps_disappearing: bool,
     },
@@ -54,10 +57,11 @@ impl LinkProgress {
             Self::Idle | Self::Searching | Self::Copying => {}
             Self::Asking { name } => *name = escaped(name),
             Self::Failed { problem } | Self::Unfinished { problem } => *problem = escaped(problem),
-            Self::Done { from, missing, kept, .. } => {
+            Self::Done { from, missing, missing_parts, kept, .. } => {
                 for text in missing.iter_mut().chain([from, kept]) {
                     *text = escaped(text);
                 }
+                *missing_parts = missing.iter().map(|text| Notice::read(text)).collect();
             }
         }
     }

@@ -4,6 +4,7 @@ mod buttons;
 mod output;
 
 use distchat_client::base::emoji;
+use distchat_client::base::hints::Hints;
 use distchat_client::execute::review::{Entry, Facts, Verdict, as_meant, review};
 use distchat_client::execute::{self, ExecutionContext, slash, target};
 use distchat_client::features::files::FileAction;
@@ -103,7 +104,7 @@ operations! {
             None => parsed,
             Some(question) => {
                 let chosen = answer.as_ref().and_then(|reply| reply.answer_to(&question));
-                let Some(chosen) = chosen else { return Ok(Output::asking(&question)) };
+                let Some(chosen) = chosen else { return Ok(Output::asking(&question, &self.teams().await)) };
                 gives_back = chosen.keeps_line;
                 Ok(chosen.command)
             }
@@ -117,7 +118,12 @@ operations! {
             return Err(Problem::new("unconfirmed", why));
         }
         let target = target.map(|HexKey(key)| key);
-        let context = ExecutionContext { token, adds_reaction, target, ..self.context(room) };
+        let mut context = ExecutionContext { token, adds_reaction, target, ..self.context(room) };
+        // Whoever types a command is told the commands to type next.
+        let is_typed_command = line.starts_with('/') && !matches!(&command, Ok(Command::Post(_)));
+        if is_typed_command {
+            context.policy.hints = Hints::Slash;
+        }
         let output = self.run(context, command?, answer).await?;
         Ok(Output { gives_back, ..output.with_advice_as_notice() })
     }
@@ -131,7 +137,7 @@ operations! {
             None => parsed?,
             Some(question) => match answer.as_ref().and_then(|reply| reply.answer_to(&question)) {
                 Some(chosen) => chosen.command,
-                None => return Ok(Output::asking(&question)),
+                None => return Ok(Output::asking(&question, &self.teams().await)),
             },
         };
         self.run(self.context(room), command, answer).await
@@ -162,7 +168,7 @@ impl Caller {
         let mut teams = TeamRooms::default();
         if matches!(command, Some(Command::Join(_))) {
             open_rooms.extend(node.rooms().into_iter().map(|info| info.name));
-            teams = Box::pin(TeamRooms::read(node)).await.unwrap_or_default();
+            teams = self.teams().await;
         }
         let moved = match room {
             Some(room) => alert::of_move_from(node, room).await,
@@ -177,6 +183,14 @@ impl Caller {
             question.answers.retain(|answer| Some(&answer.command) == command);
         }
         Some(*question)
+    }
+
+    /// Returns the rooms of the owner's teams. A guest must not learn of them.
+    pub(super) async fn teams(&self) -> TeamRooms {
+        if self.user.guest().is_some() {
+            return TeamRooms::default();
+        }
+        Box::pin(TeamRooms::read(&self.web.node)).await.unwrap_or_default()
     }
 
     /// Corrects harmless habits in a typed line, such as `/join #general`.
@@ -215,12 +229,14 @@ impl Caller {
                 Command::Nick(name) => {
                     let nick = guest.rename(&self.web, &name).await?;
                     let notice = format!("your name is now {}", escaped(&nick));
-                    return Ok(Output { notices: vec![notice], ..Output::default() });
+                    return Ok(Output::saying(notice));
                 }
                 Command::Search(words) => {
                     let hits = self.search_room(guest.identity.room.clone(), words).await?;
-                    let notices = if hits.is_empty() { vec!["nothing was found".to_owned()] } else { Vec::new() };
-                    return Ok(Output { hits, notices, ..Output::default() });
+                    if hits.is_empty() {
+                        return Ok(Output::saying("nothing was found".to_owned()));
+                    }
+                    return Ok(Output { hits, ..Output::default() });
                 }
                 _ => {}
             }
@@ -243,7 +259,7 @@ impl Caller {
                 Report::Error { code, message } => return Err(Problem { code, message }),
                 Report::Question(question) => {
                     let chosen = reply.and_then(|reply| reply.answer_to(&question));
-                    let Some(chosen) = chosen else { return Ok(Output::asking(&question)) };
+                    let Some(chosen) = chosen else { return Ok(Output::asking(&question, &self.teams().await)) };
                     return Box::pin(self.run(context, chosen.command, None)).await;
                 }
                 Report::Switched(_) => {}
@@ -259,9 +275,9 @@ impl Caller {
             texts.push(self.web.exporter.run(&self.web.node, request.team).await?);
         }
         let has_text = texts.iter().any(|report| !matches!(report, Report::Posted { .. }));
-        let needs_titles = has_text && self.user.guest().is_none();
-        let teams = if needs_titles { Box::pin(TeamRooms::read(&self.web.node)).await } else { None };
-        output.render(&texts, teams);
+        if has_text {
+            output.render(&texts, &self.teams().await, context.policy.hints);
+        }
         Ok(output)
     }
 }

@@ -1,6 +1,10 @@
 //! What the page gets back for a command.
+//!
+//! The page words the fields that end in `_parts`. The same texts stand beside them as strings, for pages of earlier releases.
 
 use distchat_client::base::clock::Clock;
+use distchat_client::base::hints::Hints;
+use distchat_client::base::notice::Notice;
 use distchat_client::features::private::PrivateAction;
 use distchat_client::features::private::report::PrivateReport;
 use distchat_client::features::team::rooms::TeamRooms;
@@ -35,6 +39,10 @@ pub(crate) struct Output {
     /// A notice that names the commands to type next. It is kept apart, because a dialog has buttons for them instead.
     pub(super) advice: Option<String>,
     pub(super) notices: Vec<String>,
+    pub(super) notice_parts: Vec<Notice>,
+    /// Sent only as the first of `notice_parts`.
+    #[serde(skip)]
+    pub(super) advice_parts: Option<Notice>,
     pub(super) form: Form,
 }
 
@@ -45,6 +53,7 @@ pub(super) enum Form {
     /// Rows are shown in a dialog. If there are no rows, the notices are toasts.
     #[default]
     Dialog,
+    /// The rows are among the notices.
     Toasts,
     /// They stay until the user dismisses them.
     Banners,
@@ -56,7 +65,10 @@ pub(super) enum Form {
 pub(super) struct Question {
     title: &'static str,
     text: Vec<String>,
+    text_parts: Vec<Notice>,
+    /// The labels by which the page replies.
     answers: Vec<String>,
+    answer_parts: Vec<Notice>,
     /// The keys of those whom an answer invites to a new room. The page sends them back with the answer.
     invitees: Vec<String>,
 }
@@ -79,43 +91,61 @@ impl Form {
 }
 
 impl Output {
-    pub(super) fn asking(question: &question::Question) -> Self {
-        let text = question.text.lines().map(escaped).collect();
-        let answers = question.answers.iter().map(|answer| escaped(&answer.full_label())).collect();
-        let question = Question { title: question.title, text, answers, invitees: question.invitees() };
+    pub(super) fn asking(question: &question::Question, teams: &TeamRooms) -> Self {
+        let text: Vec<String> = question.text.lines().map(escaped).collect();
+        let question = Question {
+            title: question.title,
+            text_parts: text.iter().map(|line| teams.read_notice(line)).collect(),
+            text,
+            answers: question.answers.iter().map(|answer| escaped(&answer.full_label())).collect(),
+            answer_parts: question.answers.iter().map(|answer| teams.read_notice(&escaped(&answer.label))).collect(),
+            invitees: question.invitees(),
+        };
         Self { question: Some(question), ..Self::default() }
     }
 
+    /// Returns an output that only says something. The text must be escaped.
+    pub(super) fn saying(text: String) -> Self {
+        Self { notice_parts: vec![Notice::read(&text)], notices: vec![text], ..Self::default() }
+    }
+
     /// Adds reports as text.
-    pub(super) fn render(&mut self, reports: &[Report], teams: Option<TeamRooms>) {
+    pub(super) fn render(&mut self, reports: &[Report], teams: &TeamRooms, hints: Hints) {
         // A dialog with rows would cover the room that was just entered.
         let shows_rows = !matches!(self.form, Form::NoticesOnly) && self.entered.is_none();
-        let mut view = TextView::new(Clock::local());
-        if let Some(teams) = teams {
-            view.set_teams(teams);
-        }
+        let mut view = TextView::new(Clock::local()).with_hints(hints);
+        view.set_teams(teams.clone());
         for report in reports {
             if let Some(invitation) = team_invitation(report) {
                 self.invitation = Some(invitation.to_owned());
             }
-            for line in view.render(report) {
+            for line in view.render_with_raw_notices(report) {
                 match line {
-                    OutputLine::Data(row) if shows_rows => self.data.push(row),
+                    OutputLine::Data(row) if shows_rows => self.add_row(row, teams),
                     OutputLine::Data(_) => {}
-                    OutputLine::Notice(text) => self.add_notice(text.trim_start_matches("* "), report),
+                    OutputLine::Notice(text) => self.add_notice(text.trim_start_matches("* "), report, teams),
                 }
             }
         }
     }
 
-    fn add_notice(&mut self, text: &str, report: &Report) {
+    fn add_row(&mut self, row: String, teams: &TeamRooms) {
+        if matches!(self.form, Form::Toasts) {
+            self.notice_parts.push(teams.read_notice(&row));
+        }
+        self.data.push(row);
+    }
+
+    fn add_notice(&mut self, text: &str, report: &Report, teams: &TeamRooms) {
         let is_joined = matches!(report, Report::Private(PrivateReport::Joined(_)));
         let is_renamed = matches!(report, Report::Team(report) if matches!(**report, TeamReport::Renamed { .. }));
         let is_advice = is_joined || is_renamed || team_invitation(report).is_some();
         if is_advice && self.advice.is_none() {
-            self.advice = Some(text.to_owned());
+            self.advice = Some(teams.with_titles(text));
+            self.advice_parts = Some(teams.read_notice(text));
         } else {
-            self.notices.push(text.to_owned());
+            self.notices.push(teams.with_titles(text));
+            self.notice_parts.push(teams.read_notice(text));
         }
     }
 
@@ -123,6 +153,9 @@ impl Output {
     pub(crate) fn with_advice_as_notice(mut self) -> Self {
         if let Some(advice) = self.advice.take() {
             self.notices.insert(0, advice);
+        }
+        if let Some(advice) = self.advice_parts.take() {
+            self.notice_parts.insert(0, advice);
         }
         self
     }

@@ -2,6 +2,7 @@
 
 mod export;
 
+use distchat_client::base::notice::Notice;
 use distchat_client::features::private::former;
 use distchat_client::features::team::lookup;
 use distchat_client::features::team::report::{name, role, standing};
@@ -96,11 +97,13 @@ struct TeamInvitation {
 pub(super) struct TeamEvent {
     time_ms: u64,
     text: String,
+    text_parts: Notice,
 }
 
 impl From<&distchat_node::TeamEvent> for TeamEvent {
     fn from(event: &distchat_node::TeamEvent) -> Self {
-        Self { time_ms: event.time_ms, text: escaped(&event.to_string()) }
+        let text = escaped(&event.to_string());
+        Self { time_ms: event.time_ms, text_parts: Notice::read(&text), text }
     }
 }
 

@@ -7,7 +7,7 @@ use std::path::Path;
 use syn::{Attribute, Fields, FnArg, GenericArgument, Item, LitStr, Pat, PathArguments, ReturnType, Signature, Type};
 
 /// Where types are looked up, in this order.
-const FOLDERS: [&str; 12] = [
+const FOLDERS: [&str; 13] = [
     "src",
     "src/desktop",
     "src/guests",
@@ -18,6 +18,7 @@ const FOLDERS: [&str; 12] = [
     "../src/model",
     "../src/model/inbox",
     "../../crdt/src/sync/replica",
+    "../client/src/base",
     "../client/src/base/markup",
     "../client/src/rpc/hooks",
 ];
@@ -172,6 +173,9 @@ impl Generator {
         let mut parts = Vec::new();
         for field in fields {
             let options = serde_options(&field.attrs);
+            if options.contains_key("skip") {
+                continue;
+            }
             let of = self.type_of(&field.ty);
             match &field.ident {
                 Some(name) if !options.contains_key("flatten") => {

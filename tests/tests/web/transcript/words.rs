@@ -41,6 +41,10 @@ fn page_shows_plain_names_until_two_people_share_one() {
     lookalike.say("new here");
     ann.run_with("words.tellLookalikeColleagueApart", json!([&lookalike.author()[..8]]));
 
-    let notice = "dm/bob-stone (0123abcd) wrote “ask dm/eve (4567cdef)”";
+    let notice = json!({"parts": [
+        {"part": "room", "room": "dm/bob-stone", "text": "dm/bob-stone"},
+        {"part": "key", "text": " (0123abcd)"},
+        {"part": "words", "text": " wrote “ask dm/eve (4567cdef)”"},
+    ]});
     ann.expect_with("words.plainWords", json!([notice]), "Bob Stone wrote “ask dm/eve (4567cdef)”");
 }

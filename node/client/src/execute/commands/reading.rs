@@ -37,7 +37,7 @@ pub(super) async fn topic(run: &mut Run) -> Result<(), Problem> {
     let room = run.room()?;
     let topic = room.topic().await?;
     let notice = match topic.as_ref().and_then(|topic| topic.current()) {
-        // The quotation marks keep `TeamRooms::with_titles` from rewording a user's text.
+        // The quotation marks mark a user's text, which no front end rewords.
         Some(topic) if run.policy().is_person() => format!("topic of {}: “{topic}”", room.name()),
         Some(topic) => format!("topic of {}: {topic}", room.name()),
         None => format!("{} has no topic; /topic TEXT sets one", room.name()),

@@ -11,9 +11,8 @@ use super::via::report::RelayReport;
 use crate::base::escape::visible;
 use crate::base::hints::{Hints, Step};
 use crate::base::names::name;
-use crate::base::room_kind::RoomKind;
+use crate::base::room_kind::{GROUP_LABEL, RoomKind};
 use crate::base::wording::Wording;
-use crate::features::team::unlisted::is_to_group;
 
 /// How many invited members a notice names.
 const MAX_NAMED: usize = 30;
@@ -536,6 +535,11 @@ fn namesakes(contact: &Contact) -> String {
         return String::new();
     }
     format!("; another key goes by the same name: {}", list(contact.namesakes.iter().map(AuthorId::short)))
+}
+
+/// Only the invitation to a team's private room has an obstacle. Outside of teams, the label is not reserved.
+pub(crate) fn is_to_group(invitation: &Invitation) -> bool {
+    invitation.obstacle.is_some() && invitation.label == GROUP_LABEL
 }
 
 /// Returns what an invitation is to. Not yet escaped.

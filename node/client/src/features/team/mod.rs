@@ -14,7 +14,6 @@ pub mod report;
 pub mod rooms;
 pub mod sync;
 pub mod titles;
-pub mod unlisted;
 
 use distchat_crdt::team::Invitation;
 use distchat_node::{Lifetime, OpenInvitation, Person, RelayAddress, Role, RoomName, Secret, TeamChange, TeamError};

@@ -1,8 +1,8 @@
 //! What users are told about teams, as text and as JSON.
 
 use distchat_node::{
-    AuthorId, OpenInvitation, Person, PrivateTeamRoom, Role, RoomName, Secret, Team, TeamEvent, TeamMember,
-    TeamStanding,
+    AuthorId, OpenInvitation, Person, PrivateTeamRoom, Role, RoomName, Secret, Team, TeamEvent, TeamEventKind,
+    TeamMember, TeamStanding,
 };
 use serde_json::{Value, json};
 
@@ -284,4 +284,14 @@ fn member(member: &TeamMember) -> String {
 fn invitation(open: &OpenInvitation, clock: &Clock) -> String {
     let to = open.to.as_ref().map_or("whoever has it".to_owned(), name);
     format!("{}  for {to}, by {}, until {}", open.id.short(), name(&open.by), clock.date_time(open.expires_ms))
+}
+
+/// Words a team's event for `reader`, who is "you" among those added to a private room. Not yet escaped.
+pub fn news(team: &str, mut event: TeamEvent, reader: AuthorId) -> String {
+    if let TeamEventKind::Added { people, .. } = &mut event.kind
+        && let Some(person) = people.iter_mut().find(|person| person.author == reader)
+    {
+        person.nick = Some("you".to_owned());
+    }
+    format!("{team}: {event}")
 }

@@ -7,13 +7,9 @@ use distchat_node::{PrivateTeamRoom, RoomName, Team, TeamStanding};
 use super::lookup::{self, Clash};
 use super::titles::Titles;
 use crate::base::escape::visible;
+use crate::base::notice::{KnownName, Notice, NoticePart};
 use crate::base::room_kind::{self, RoomKind};
 use crate::rpc::Client;
-
-/// With one of these, a notice begins to quote a user's text, or names its sender.
-const QUOTATION_STARTS: [char; 3] = ['"', '“', '<'];
-/// The commands that notices suggest with a room, but without backticks.
-const BARE_COMMANDS: [&str; 2] = ["/join", "/restart"];
 
 /// The rooms of all teams of a profile.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -121,37 +117,36 @@ impl TeamRooms {
         }
     }
 
-    /// Words a notice for a person: a private room goes by its title, and in a command by the name to type.
-    /// From the first quotation on, the text stays as it is.
+    /// Takes a notice apart. It may call a private room by its name or by its title.
+    pub fn read_notice(&self, text: &str) -> Notice {
+        let mut known = Vec::new();
+        for room in self.private.keys() {
+            known.push((room.as_str(), room));
+            let title = self.titles.shown(room);
+            let is_open_room = self.listed.iter().any(|open| open.as_str() == title);
+            if !is_open_room && self.kind(room) == RoomKind::TeamPrivate {
+                known.push((title, room));
+            }
+        }
+        Notice::read_with(text, &known)
+    }
+
+    /// Words a notice for a terminal: a private room goes by its title, and in a command by the name to type.
     pub fn with_titles(&self, text: &str) -> String {
-        let (own_words, quoted) = text.split_at(text.find(QUOTATION_STARTS).unwrap_or(text.len()));
-        let mut parts = Vec::new();
-        for (index, part) in own_words.split('`').enumerate() {
-            let is_command = index % 2 == 1;
-            parts.push(self.replace_names(part, is_command));
+        let names: Vec<KnownName<'_>> = self.private.keys().map(|room| (room.as_str(), room)).collect();
+        let mut worded = String::new();
+        for part in &Notice::read_with(text, &names).parts {
+            let title = match part {
+                NoticePart::Room { room, .. } if self.private.contains_key(room) => Some(self.shown(room)),
+                NoticePart::Argument { room, .. } => self.typed(room),
+                _ => None,
+            };
+            match title {
+                Some(title) => worded.push_str(&visible(title)),
+                None => worded.push_str(part.text()),
+            }
         }
-        parts.join("`") + quoted
-    }
-
-    fn replace_names(&self, text: &str, is_command: bool) -> String {
-        let mut replaced = String::new();
-        let mut rest = text;
-        while let Some((start, room)) = self.first_private_in(rest) {
-            let (before, from_name) = rest.split_at(start);
-            let is_typed = is_command || BARE_COMMANDS.iter().any(|command| before.trim_end().ends_with(*command));
-            let name = if is_typed { self.typed(room).unwrap_or(room.as_str()) } else { self.shown(room) };
-            replaced.push_str(before);
-            replaced.push_str(&visible(name));
-            rest = from_name.strip_prefix(room.as_str()).unwrap_or_default();
-        }
-        replaced + rest
-    }
-
-    /// Finds the first local name of a private room in a text, and where it starts.
-    fn first_private_in(&self, text: &str) -> Option<(usize, &RoomName)> {
-        // In this order, a name comes before a shorter one with which it begins.
-        let found = self.private.keys().rev().filter_map(|room| Some((text.find(room.as_str())?, room)));
-        found.min_by_key(|(start, _)| *start)
+        worded
     }
 
     /// The rooms of the teams in which the user can act.

@@ -5,7 +5,7 @@ use distchat_node::{Concern, Contact, InboxItem, Invitation, Line, NotifyLevel, 
 use super::{TextView, data, name, notice};
 use crate::base::escape::visible;
 use crate::base::room_kind::RoomKind;
-use crate::features::team::unlisted::is_to_group;
+use crate::features::private::report::is_to_group;
 use crate::model::report::{InboxReport, OutputLine};
 
 pub(crate) const EMPTY: &str = "your inbox is empty";

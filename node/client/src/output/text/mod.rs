@@ -117,9 +117,22 @@ impl TextView {
 
     /// Formats a report.
     pub fn render(&mut self, report: &Report) -> Vec<OutputLine> {
-        let mut lines = self.format(report);
+        let mut lines = self.render_with_raw_notices(report);
         // Where a line has a user's text, `place` has named its room.
         let notices_have_users_text = matches!(report, Report::Revised { .. } | Report::Event(Event::Topic { .. }));
+        for line in &mut lines {
+            if let OutputLine::Notice(text) = line
+                && !notices_have_users_text
+            {
+                *text = self.with_titles(text);
+            }
+        }
+        lines
+    }
+
+    /// Like [`Self::render`], for a front end that words the rooms in notices itself.
+    pub fn render_with_raw_notices(&mut self, report: &Report) -> Vec<OutputLine> {
+        let mut lines = self.format(report);
         let rows_are_about_rooms = matches!(
             report,
             Report::Usage(_)
@@ -130,10 +143,10 @@ impl TextView {
                 | Report::Hook(_)
         );
         for line in &mut lines {
-            match line {
-                OutputLine::Notice(text) if !notices_have_users_text => *text = self.with_titles(text),
-                OutputLine::Data(text) if rows_are_about_rooms => *text = self.with_titles(text),
-                _ => {}
+            if let OutputLine::Data(text) = line
+                && rows_are_about_rooms
+            {
+                *text = self.with_titles(text);
             }
         }
         lines

@@ -168,6 +168,7 @@ impl CopiedProfile {
                 LinkProgress::Done {
                     from: self.from,
                     missing: self.missing,
+                    missing_parts: Vec::new(),
                     kept: kept.display().to_string(),
                     keeps_disappearing: !forgetting.is_empty(),
                 }
