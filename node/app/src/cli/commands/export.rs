@@ -1,8 +1,7 @@
 //! `distchat export`: writes a room to a file, which is called a *bundle*.
 
-use std::fs::File;
-use std::io::{BufWriter, IsTerminal, Write};
-use std::path::{Path, PathBuf};
+use std::io::{BufWriter, IsTerminal, Stdout, Write};
+use std::path::PathBuf;
 
 use clap::Args;
 use distchat_client::base::stdio::output::OutputClosed;
@@ -35,11 +34,42 @@ pub(crate) struct Export {
     output: Option<PathBuf>,
 }
 
-/// Begins the file for a bundle, and returns it with a handle for the writer.
-fn create_file(path: &Path, readers: Readers) -> std::io::Result<(Replacement, File)> {
-    let replacement = Replacement::begin(path, durable::suffixed(path, ".part"), readers)?;
-    let handle = replacement.file().try_clone()?;
-    Ok((replacement, handle))
+/// Where a bundle is written to.
+enum Sink {
+    Stdout(Stdout),
+    File(Replacement),
+}
+
+impl Sink {
+    /// Blocks.
+    fn open(path: Option<PathBuf>, readers: Readers) -> std::io::Result<Self> {
+        let Some(path) = path else { return Ok(Self::Stdout(std::io::stdout())) };
+        Replacement::begin(&path, durable::suffixed(&path, ".part"), readers).map(Self::File)
+    }
+
+    /// Blocks.
+    fn finish(self) -> std::io::Result<()> {
+        match self {
+            Self::Stdout(mut stdout) => stdout.flush(),
+            Self::File(replacement) => replacement.finish(),
+        }
+    }
+}
+
+impl Write for Sink {
+    fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
+        match self {
+            Self::Stdout(stdout) => stdout.write(bytes),
+            Self::File(replacement) => replacement.file().write(bytes),
+        }
+    }
+
+    fn flush(&mut self) -> std::io::Result<()> {
+        match self {
+            Self::Stdout(stdout) => stdout.flush(),
+            Self::File(replacement) => replacement.file().flush(),
+        }
+    }
 }
 
 impl Export {
@@ -68,19 +98,11 @@ impl Export {
             context.notice(notice).await?;
         }
         let readers = if is_private { Readers::Owner } else { Readers::Usual };
-        let file = self.blocking(move || path.map(|path| create_file(&path, readers)).transpose()).await?;
-        let (replacement, handle) = file.unzip();
-        let to: Box<dyn Write + Send> = match handle {
-            Some(handle) => Box::new(handle),
-            None => Box::new(std::io::stdout()),
-        };
-        let mut messages = self.write(&room, full_name, to).await?;
+        let sink = self.blocking(move || Sink::open(path, readers)).await?;
+        let mut messages = self.write(&room, full_name, sink).await?;
         if context.printer.is_text() {
             // Scripts get the number of all exported messages, and people the count that they know from other commands.
             messages = counts::in_room(&context.client, &self.target).await.unwrap_or(messages);
-        }
-        if let Some(replacement) = replacement {
-            self.blocking(move || replacement.finish()).await?;
         }
 
         // A report in JSON goes to stdout, so it is left out if the bundle is there.
@@ -91,11 +113,11 @@ impl Export {
         Ok(())
     }
 
-    /// Writes all pages, and returns the number of messages.
-    async fn write(&self, room: &Room, full_name: RoomName, to: Box<dyn Write + Send>) -> Result<u64, Failure> {
+    /// Writes all pages, finishes the sink, and returns the number of messages.
+    async fn write(&self, room: &Room, full_name: RoomName, sink: Sink) -> Result<u64, Failure> {
         let total = room.fingerprint().await?.messages;
         let progress = ProgressDisplay::new(self.target.as_str(), total);
-        let mut writer = Writer::new(BufWriter::new(to), full_name);
+        let mut writer = Writer::new(BufWriter::new(sink), full_name);
         let mut before = None;
         let mut messages = 0;
         loop {
@@ -115,7 +137,8 @@ impl Export {
             progress.set(messages, total.max(messages));
             before = page.next;
             if before.is_none() {
-                return self.blocking(move || writer.finish()?.flush().map(|()| messages)).await;
+                self.blocking(move || writer.finish()?.into_inner()?.finish()).await?;
+                return Ok(messages);
             }
         }
     }
