@@ -5,7 +5,7 @@ use distchat_tests::{
     Key, Launch, Machine,
     helpers::{
         chats::pair,
-        command::{assert_has, first_of_kind, run, run_plain, texts},
+        command::{assert_has, attempt, first_of_kind, run, run_plain, texts},
         page::open_page,
         private::create_private_team,
         relay::LocalRelay,
@@ -81,7 +81,7 @@ fn assert_nothing_sent(ann: &Launch, slips: &[Slip]) {
     for slip in slips {
         assert!(!sent.contains(&slip.line), "{} was sent", slip.line);
     }
-    run_plain(ann, &["history", NAMESAKE], "", 8);
+    assert!(attempt(ann, &["history", NAMESAKE]).stdout.iter().all(|line| !line.contains("between us")));
 }
 
 #[test]
@@ -109,6 +109,11 @@ fn line_mode_holds_a_typed_line_back() {
     for (index, slip) in slips.iter().enumerate() {
         enter(&chat, &format!("/join {}", slip.room));
         enter(&chat, &slip.line);
+        // A namesake is opened with a notice, since a script on a terminal may rely on that.
+        if slip.line.starts_with("/join") {
+            chat.wait_text(slip.warning);
+            continue;
+        }
         let refusal = format!("line {} was not sent", 2 * index + 2);
         chat.wait("the refusal", |screen| {
             screen.rows().iter().any(|row| row.contains(&refusal) && row.contains(slip.question))

@@ -91,9 +91,9 @@ impl RoomKind {
 
     pub fn relay(self) -> RelayUse {
         match self {
-            Self::Public => RelayUse::None,
+            Self::Public | Self::Notes => RelayUse::None,
             Self::Private => RelayUse::Own,
-            Self::Conversation | Self::Notes => RelayUse::Borrowed,
+            Self::Conversation => RelayUse::Borrowed,
             Self::TeamOpen | Self::TeamPrivate | Self::Group => RelayUse::Team,
         }
     }

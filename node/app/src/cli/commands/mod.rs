@@ -42,7 +42,6 @@ use distchat_client::rpc::exit::Failure;
 use distchat_node::RoomName;
 
 pub(crate) use self::{backup::BackupJob, context::Context};
-use super::terminal::answers;
 
 /// What to do instead of chatting.
 #[derive(Clone, Debug, PartialEq, Eq, Subcommand)]
@@ -269,9 +268,7 @@ impl Verb {
     /// Returns the room that the command posts in, if the user may be asked about it first.
     fn target_to_confirm(&self) -> Option<&RoomName> {
         match self {
-            // The message is waiting on stdin already, and a question would read it as its answer.
-            Self::Send(send) if send.reads_stdin() && answers::has_waiting_input() => None,
-            Self::Send(send) => Some(&send.target),
+            Self::Send(send) if send.may_ask() => Some(&send.target),
             Self::Share(share) if !share.yes => Some(&share.target),
             _ => None,
         }

@@ -14,7 +14,7 @@ use distchat_client::rpc::exit::Failure;
 use distchat_node::{Key, MAX_BODY, Message, Post, PostToken, RoomName};
 
 use super::Context;
-use crate::cli::terminal::stdin;
+use crate::cli::terminal::{answers, stdin};
 
 /// Send a message to a room or a person.
 ///
@@ -49,8 +49,13 @@ pub(crate) struct Send {
 }
 
 impl Send {
-    pub(super) fn reads_stdin(&self) -> bool {
+    fn reads_stdin(&self) -> bool {
         self.text.is_empty()
+    }
+
+    /// False if the message is waiting on stdin already: a question would read it as its answer.
+    pub(super) fn may_ask(&self) -> bool {
+        !self.reads_stdin() || !answers::has_waiting_input()
     }
 
     /// Opens the room before it reads stdin, so that a wrong name is refused before the message is typed.
@@ -67,8 +72,8 @@ impl Send {
         let last = if self.lines {
             send_lines(context, &room, &mut skipped).await?
         } else {
+            let may_ask = self.may_ask();
             let text = if self.reads_stdin() { read_all(context).await? } else { self.text.join(" ") };
-            let may_ask = true;
             context.review_text(&room, &text, may_ask).await?;
             context.execute(execution.clone(), Command::Post(Post::text(text))).await?.posted
         };

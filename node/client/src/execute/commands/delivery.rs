@@ -6,7 +6,7 @@ use distchat_node::{Key, RoomName, RoomRelay};
 use tokio::time::{sleep, timeout};
 
 use super::run::Run;
-use crate::base::room_kind::{RelayUse, RoomKind};
+use crate::base::room_kind::RoomKind;
 use crate::execute::waiting::POLL_INTERVAL;
 use crate::execute::warnings;
 use crate::features::handover::{self, Keeper};
@@ -78,7 +78,7 @@ async fn await_receipts(run: &mut Run, room: &Room, delivery: &DeliveryWait) -> 
 async fn linger(waiting: WaitPolicy, room: &Room, last: Option<Key>) {
     let node = room.client();
     let name = room.name();
-    if RoomKind::of(name).relay() == RelayUse::None {
+    if name.is_public() {
         return waiting.linger_for(node, Keeper::Peer).await;
     }
     let has_relay = name.is_conversation() && !mailbox::of(node, name).await.is_empty();

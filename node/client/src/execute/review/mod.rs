@@ -135,7 +135,7 @@ fn slips_in_line(line: &str, command: Option<&Command>, facts: &Facts<'_>, polic
     if let Some(command) = command {
         // A script is warned once it has joined, with what only the node knows.
         if policy.is_person_in_chat() {
-            slips.extend(rooms::doubtful_join(line, command, facts));
+            slips.extend(rooms::doubtful_join(line, command, facts, policy));
         }
         slips.extend(rooms::failed_switch(command, facts));
         slips.extend(rooms::moved_on(command, facts));

@@ -5,12 +5,13 @@ use distchat_node::RoomName;
 use super::{Facts, Slip};
 use crate::base::hints::Hints;
 use crate::model::command::Command;
+use crate::model::policy::Policy;
 use crate::model::question::readers::PublicJoin;
 use crate::model::question::{Question, switch};
 use crate::rpc::Problem;
 
 /// Finds a `/join` of a room with more readers than the one that the user may mean.
-pub(super) fn doubtful_join(line: &str, command: &Command, facts: &Facts<'_>) -> Option<Slip> {
+pub(super) fn doubtful_join(line: &str, command: &Command, facts: &Facts<'_>, policy: Policy) -> Option<Slip> {
     let Command::Join(room) = command else { return None };
     if facts.repeats_join {
         return None;
@@ -21,10 +22,15 @@ pub(super) fn doubtful_join(line: &str, command: &Command, facts: &Facts<'_>) ->
         return Some(slip);
     }
     let public_join = PublicJoin::of(command, facts.room, facts.open_rooms, facts.teams).filter(|_| is_typed);
-    let warning_for_team = public_join.as_ref().map(PublicJoin::warning);
+    let refusal =
+        public_join.as_ref().map(|join| format!("{}; for the public room, enter the line again", join.warning()));
     let question = public_namesake(room, facts).or_else(|| public_join.map(PublicJoin::question))?;
-    let warning = warning_for_team.unwrap_or_else(|| question.text.clone());
-    Some(Slip::new(question).held_back(format!("{warning}; for the public room, enter the line again")))
+    match refusal {
+        Some(reason) => Some(Slip::new(question).held_back(reason)),
+        None if policy.has_dialogs() => Some(Slip::new(question)),
+        // Line mode opens a namesake, and then says so. A script on a terminal looks like a person, and may rely on that.
+        None => None,
+    }
 }
 
 /// Finds a team's open room that is named like a private one.
