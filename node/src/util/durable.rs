@@ -66,7 +66,7 @@ struct Draft {
 impl Drop for Draft {
     fn drop(&mut self) {
         if !self.is_renamed {
-            // A draft that stays is removed by the next attempt.
+            // The caller reports what has gone wrong before. A draft that stays is never read.
             let _ = fs::remove_file(&self.path);
         }
     }

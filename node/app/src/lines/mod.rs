@@ -287,7 +287,12 @@ impl Session {
                 if matches!(command, Some(Command::Join(_))) {
                     self.destination.join_refused(line);
                 }
-                self.destination.line_refused(tries_to_enter);
+                // The refusal of a line for a room that has moved is no failed switch.
+                let is_for_old_room =
+                    self.destination.moved().is_some() && command.is_some_and(Command::is_for_readers);
+                if !is_for_old_room {
+                    self.destination.line_refused(tries_to_enter);
+                }
                 return self.report_unsent(self.input.line_number(), problem.code, &problem.message);
             }
         }

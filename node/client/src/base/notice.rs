@@ -5,7 +5,8 @@
 //! release. [`Notice::read`] is the one place that takes them apart, and it relies on two rules:
 //!
 //! - A command to type stands in backticks, or is a slash command with one argument.
-//! - A user's own words follow a quotation mark or `<`. From there on, nothing is reworded.
+//! - A user's own words follow a quotation mark or `<`. From there on, nothing is reworded. So a sentence names its rooms
+//!   before any control, which stands in quotation marks, too.
 
 use distchat_node::RoomName;
 use serde::Serialize;

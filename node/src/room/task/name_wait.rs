@@ -2,21 +2,21 @@
 //!
 //! A catch-up brings the newest messages first, and the names, which are the oldest, last. A screen corrects its lines then,
 //! but a pipe cannot. So a node that has just met its peers reports such commits only once it has the names. The commits
-//! are stored without delay. For gossip, see [`super::early_frames`].
+//! are stored without delay, and later ones are reported after them. For gossip, see [`super::early_frames`].
 
 use std::time::Duration;
 
 use distchat_crdt::{Message, sync::SyncState};
 use tokio::time::Instant;
 
-/// How long commits wait in all, until the room is next in sync with a peer.
+/// How long commits wait in all, until the room is next in sync with a peer, or loses one.
 const MAX_WAIT: Duration = Duration::from_secs(2);
 /// How many bytes of messages wait at most.
 const MAX_BYTES: usize = 8 << 20;
 /// If more messages are still to come, the names would not arrive in time, and nothing waits.
 const MAX_OUTSTANDING: u64 = 20_000;
 
-/// The commits that are on disk, and have not been reported yet. The room's slot holds their messages.
+/// Counts the commits that are on disk, and have not been reported yet. The room's slot holds their messages.
 #[derive(Default)]
 pub(super) struct NameWait {
     commits: usize,

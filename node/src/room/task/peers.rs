@@ -111,6 +111,10 @@ impl RoomTask {
         // The room may have noted the peer as entered after it had disconnected.
         self.shared.network.left(self.slot.handle(), peer);
         self.synced.remove(&peer_of(peer));
+        // A catch-up that was cut short must not use up the time of the next one.
+        if self.name_wait.is_empty() {
+            self.name_wait.renew();
+        }
         Input::PeerDown(peer_of(peer))
     }
 

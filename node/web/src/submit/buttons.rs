@@ -176,7 +176,7 @@ impl Button {
         }
     }
 
-    /// No command comes confirmed (`yes: false`), so it asks the same questions as when it is typed.
+    /// A button confirms nothing by itself, so its command asks the same questions as when it is typed.
     pub(super) fn command(self) -> Result<Command, Problem> {
         use private::PrivateAction;
         use team::TeamAction;

@@ -176,8 +176,10 @@ impl Caller {
         };
         // No line follows a failed attempt to switch rooms: the page's outbox gives those back.
         let facts = Facts { open_rooms: &open_rooms, moved: moved.as_ref(), ..Facts::new(room, &teams) };
-        let Verdict::Ask(mut question) = review(Entry::Line { line: typed, command }, &facts, Policy::PAGE) else {
-            return None;
+        let mut question = match review(Entry::Line { line: typed, command }, &facts, Policy::PAGE) {
+            Verdict::Ask(question) => question,
+            // Only a front end without dialogs is warned or refused.
+            Verdict::GoOn | Verdict::Warn(_) | Verdict::Refuse(_) => return None,
         };
         if self.user.guest().is_some() {
             question.answers.retain(|answer| Some(&answer.command) == command);

@@ -20,7 +20,7 @@ use tokio::sync::mpsc;
 
 use super::progress::ProgressDisplay;
 use crate::cli::args::Args;
-use crate::cli::terminal::answers::Answers;
+use crate::cli::terminal::answers::{self, Answers};
 
 /// By how many reports a command may be ahead of the reader of its output.
 const MAX_QUEUED_REPORTS: usize = 64;
@@ -211,8 +211,8 @@ impl Context {
     ) -> Result<(), Failure> {
         let addressed = addressed.filter(|_| self.has_person());
         let target = Box::pin(TargetFacts::gather(&self.client, named, written, addressed)).await?;
-        // Whoever is not asked hears of a move after the command, when the node knows more.
-        let moved = match addressed {
+        // Everybody hears of a move after the command, when the node knows more. A person is also asked before it.
+        let moved = match addressed.filter(|_| !answers::has_waiting_input()) {
             Some(room) => Box::pin(alert::of_move_from(&self.client, room)).await,
             None => None,
         };
@@ -228,6 +228,8 @@ impl Context {
 
     /// Reviews a text that is about to be sent.
     pub(super) async fn review_text(&mut self, room: &RoomName, text: &str, may_ask: bool) -> Result<(), Failure> {
+        // A question would take the next of several pasted commands as its answer.
+        let may_ask = may_ask && !answers::has_waiting_input();
         let verdict = review(Entry::Text(text), &Facts::new(Some(room), &self.teams), self.review_policy(may_ask));
         self.follow(verdict).await
     }

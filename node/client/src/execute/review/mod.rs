@@ -97,6 +97,13 @@ impl Slip {
         Self::new(question).warning(Some(warning))
     }
 
+    /// Returns a slip that is too unlikely for a question.
+    fn without_question(warning: String) -> Self {
+        let mut slip = Self::in_shell(warning);
+        slip.question.prompt = None;
+        slip
+    }
+
     fn warning(self, warning: Option<String>) -> Self {
         Self { warning, ..self }
     }

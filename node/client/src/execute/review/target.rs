@@ -60,11 +60,11 @@ pub(super) fn slips(target: &TargetFacts, facts: &Facts<'_>) -> Vec<Slip> {
 }
 
 fn of_lookalike(lookalike: &Lookalike) -> Slip {
-    let consent = if lookalike.fits_unlisted { NOT_SENT } else { Consent::Assumed { fallback: "it is posted there" } };
-    let mut slip = Slip::with_prompt(lookalike.warning.clone(), "post in the public room anyway?", consent);
+    let warning = lookalike.warning.clone();
     let is_in_use = !lookalike.is_new && !lookalike.is_like_group;
     if is_in_use {
-        slip.question.prompt = None;
+        return Slip::without_question(warning);
     }
-    slip
+    let consent = if lookalike.fits_unlisted { NOT_SENT } else { Consent::Assumed { fallback: "it is posted there" } };
+    Slip::with_prompt(warning, "post in the public room anyway?", consent)
 }

@@ -2,7 +2,7 @@
 //! Everything here blocks.
 
 use std::fs;
-use std::io::{self, Write};
+use std::io;
 use std::path::Path;
 
 use distchat_node::durable;

@@ -15,7 +15,7 @@ use crate::rpc::{Client, Problem};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum HomeAction {
-    /// Make this network a home. A person is asked first, unless they have `confirmed`.
+    /// Make this network a home. A person is asked first, unless they have said `yes`.
     Add {
         yes: bool,
     },

@@ -215,11 +215,13 @@ impl PrivateReport {
                 let name = partner_name(&contact.room);
                 let key = contact.author.short();
                 let old = old.as_ref().map(|old| format!("; your earlier messages are in {old}")).unwrap_or_default();
-                format!(
-                    "you now use {name}'s new key {key}, {}: {} checks that it is theirs{old}",
-                    trust(contact.trust),
-                    hints.word(Step::Verify { name })
-                )
+                let rebound = format!("you now use {name}'s new key {key}, {}", trust(contact.trust));
+                let check = format!("{} checks that it is theirs", hints.word(Step::Verify { name }));
+                match hints {
+                    // A control stands in quotation marks, after which a notice's rooms are not reworded.
+                    Hints::Controls => format!("{rebound}{old}; {check}"),
+                    _ => format!("{rebound}: {check}{old}"),
+                }
             }
             Self::Code { contact, .. } => {
                 let verify = format!("{prefix}verify {}", partner_name(&contact.room));

@@ -1,7 +1,7 @@
 //! The hooks in the profile's `hooks.json`.
 
-use std::fs::{self};
-use std::io::{self, ErrorKind, Write};
+use std::fs;
+use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::path::Path;
 

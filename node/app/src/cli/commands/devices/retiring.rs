@@ -1,7 +1,7 @@
 //! A retirement that is under way, in the new profile's `retiring.json`. All of this blocks.
 
 use std::fs;
-use std::io::{self, ErrorKind, Write};
+use std::io::{self, ErrorKind};
 use std::path::Path;
 
 use distchat_client::features::devices::old_key::RETIRING_FILE as FILE;
