@@ -225,6 +225,31 @@ fn imported(launch: Launch, files: &[&Path]) -> (Option<i32>, Vec<Value>) {
 }
 
 #[test]
+fn export_writes_through_a_link_and_into_a_pipe() {
+    let machine = Machine::loopback();
+    let file = export_room(&machine, "general.room");
+    let bundle = fs::read(&file).unwrap();
+    let [link, pipe] = ["link", "pipe"].map(|name| machine.directory().join(name));
+
+    fs::remove_file(&file).unwrap();
+    std::os::unix::fs::symlink("general.room", &link).unwrap();
+    // The link first leads nowhere, and then to a stale file.
+    for _ in 0..2 {
+        lines(alone(&machine), &["export", "general", "-o", link.to_str().unwrap()]);
+        assert!(link.is_symlink());
+        assert_eq!(fs::read(&file).unwrap(), bundle);
+        fs::write(&file, "stale").unwrap();
+    }
+
+    assert!(std::process::Command::new("mkfifo").arg(&pipe).status().unwrap().success());
+    let source = pipe.clone();
+    let reader = std::thread::spawn(move || fs::read(source).unwrap());
+    lines(alone(&machine), &["export", "general", "-o", pipe.to_str().unwrap()]);
+    assert!(!pipe.is_file());
+    assert_eq!(reader.join().unwrap(), bundle);
+}
+
+#[test]
 fn export_and_import_carry_a_room() {
     let machine = Machine::loopback();
     let file = export_room(&machine, "general.room");

@@ -1,7 +1,8 @@
 //! `distchat export`: writes a room to a file, which is called a *bundle*.
 
-use std::io::{BufWriter, IsTerminal, Stdout, Write};
-use std::path::PathBuf;
+use std::fs::File;
+use std::io::{BufWriter, ErrorKind, IsTerminal, Stdout, Write};
+use std::path::{Path, PathBuf};
 
 use clap::Args;
 use distchat_client::base::stdio::output::OutputClosed;
@@ -38,12 +39,25 @@ pub(crate) struct Export {
 enum Sink {
     Stdout(Stdout),
     File(Replacement),
+    /// A pipe or a device, such as `/dev/null`. A rename would put a file in its place.
+    Stream(File),
 }
 
 impl Sink {
     /// Blocks.
     fn open(path: Option<PathBuf>, readers: Readers) -> std::io::Result<Self> {
         let Some(path) = path else { return Ok(Self::Stdout(std::io::stdout())) };
+        // The system refuses to follow a link, or to create over a pipe, that another user has put into a shared folder.
+        let existing = match path.metadata() {
+            Err(error) if error.kind() == ErrorKind::NotFound => None,
+            metadata => Some(metadata?),
+        };
+        if existing.is_some_and(|metadata| !metadata.is_file() && !metadata.is_dir()) {
+            return File::options().write(true).create(true).truncate(false).open(path).map(Self::Stream);
+        }
+        // A symbolic link stays, and the file that it leads to is replaced, or created.
+        let target = path.canonicalize().or_else(|_| path.read_link().map(|target| path.with_file_name(target)));
+        let path = target.unwrap_or(path);
         Replacement::begin(&path, durable::suffixed(&path, ".part"), readers).map(Self::File)
     }
 
@@ -52,6 +66,7 @@ impl Sink {
         match self {
             Self::Stdout(mut stdout) => stdout.flush(),
             Self::File(replacement) => replacement.finish(),
+            Self::Stream(_) => Ok(()),
         }
     }
 }
@@ -61,6 +76,7 @@ impl Write for Sink {
         match self {
             Self::Stdout(stdout) => stdout.write(bytes),
             Self::File(replacement) => replacement.file().write(bytes),
+            Self::Stream(stream) => stream.write(bytes),
         }
     }
 
@@ -68,19 +84,21 @@ impl Write for Sink {
         match self {
             Self::Stdout(stdout) => stdout.flush(),
             Self::File(replacement) => replacement.file().flush(),
+            Self::Stream(stream) => stream.flush(),
         }
     }
 }
 
 impl Export {
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
-        if self.output.is_none() && std::io::stdout().is_terminal() {
+        let output = self.output.as_ref().filter(|path| *path != Path::new("/dev/stdout"));
+        if output.is_none() && std::io::stdout().is_terminal() {
             return Err(Failure::usage("the output is binary: write it to a file with -o FILE".to_owned()));
         }
         // This opens the room, and fails if it is not stored here.
         context.run(Some(&self.target), Command::Visit).await?;
         let room = Room::new(context.client.clone(), self.target.clone());
-        let path = self.output.clone();
+        let path = output.cloned();
         let is_private = self.target.is_alias();
         let full_name = context.client.full_name(&self.target).await?;
         if is_private {
@@ -106,7 +124,7 @@ impl Export {
         }
 
         // A report in JSON goes to stdout, so it is left out if the bundle is there.
-        let file = self.output.as_ref().map(|path| path.display().to_string());
+        let file = output.map(|path| path.display().to_string());
         if file.is_some() || !context.args.json {
             context.say(&Report::Exported { room: self.target.clone(), messages, file }).await?;
         }
