@@ -60,6 +60,7 @@ export interface Operations {
   "renew-code": { takes: {}; returns: null };
   "reply-unread": { takes: { room: string; key: string }; returns: null };
   "restart": { takes: { room: string }; returns: null };
+  "review-caption": { takes: { room: string; caption: string }; returns: Notice[] };
   "search": { takes: { words: string; current?: string | null; before?: string | null }; returns: Found };
   "search-room": { takes: { room: string; words: string }; returns: Hit[] };
   "search-room-page": { takes: { room: string; words: string; before?: string | null }; returns: Found };

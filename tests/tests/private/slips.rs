@@ -142,6 +142,12 @@ fn page_asks() {
 }
 
 #[test]
+fn script_is_warned_of_a_command_on_a_later_line() {
+    let ann = Machine::loopback().chat("ann").options(["--linger", "0"]);
+    assert_has(&run_plain(&ann, &["send", PUBLIC, "lunch?\n/msg bob between us"], "", 0), "this is not a command");
+}
+
+#[test]
 fn shell_asks_a_person() {
     let (ann, slips) = slips(&Machine::loopback());
     for Slip { send: (room, text), warning, .. } in &slips {

@@ -77,6 +77,9 @@ fn previewed_images_are_shared_once_with_one_caption_and_open_in_the_viewer() {
     ann.say("ready");
     ann.wait_line("ready");
     ann.run("media.pickFourImages");
+    ann.fill_labelled("Caption", &format!("link{}", "-01ab".repeat(9)));
+    ann.click("Share");
+    ann.wait_containing("dialog[open] [role=alert]:not([hidden])", "the code that links a device");
     ann.fill_labelled("Caption", "day one");
     assert_accessible(&mut ann);
 

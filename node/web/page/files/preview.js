@@ -1,7 +1,9 @@
 // The preview before sharing, because a file is easily dropped or pasted by mistake.
 
+import { call } from "../connection.js";
 import { openDialog } from "../dialogs.js";
 import { attempt, button, byteSize, errorToast, h } from "../dom.js";
+import { exactWords } from "../notices.js";
 import { roomLabel } from "../words.js";
 import { extensionOf, kindOf } from "./media.js";
 import { UncheckedPosition, audienceWarning, destination, upload } from "./send.js";
@@ -51,6 +53,8 @@ class Preview {
   #question = h("div", { class: "stack", hidden: true });
   /** @type {WeakSet<File>} The files that the user shares even with their GPS position. */
   #agreed = new WeakSet();
+  /** The caption that the user shares although they were warned of it. */
+  #agreedCaption = "";
   /** @type {string[]} */
   #shared = [];
   #progress = h("progress", { hidden: true, "aria-label": "Upload" });
@@ -138,27 +142,47 @@ class Preview {
 
   /**
    * The answers have buttons of their own, so that pressing Enter twice does not answer the question.
-   * @param {UncheckedPosition} refusal
+   * @type {(text: string, ...answers: HTMLElement[]) => void}
    */
-  #ask({ file, message }) {
-    const before = this.#shared.length > 0 ? ` Already shared: ${this.#shared.join(", ")}.` : "";
+  #ask(text, ...answers) {
     this.#question.replaceChildren(
-      h("p", { class: "banner", role: "alert" }, `${message}. It has not been shared.${before}`),
-      h(
-        "div",
-        { class: "buttons" },
-        button("Skip this file", () => {
-          this.#remove(file);
-          return this.#share();
-        }),
-        button("Share anyway", () => {
-          this.#agreed.add(file);
-          return this.#share();
-        }),
-      ),
+      h("p", { class: "banner", role: "alert" }, text),
+      h("div", { class: "buttons" }, ...answers),
     );
     this.#question.hidden = false;
     this.#question.scrollIntoView({ block: "nearest" });
+  }
+
+  /** @param {UncheckedPosition} refusal */
+  #askAboutPosition({ file, message }) {
+    const before = this.#shared.length > 0 ? ` Already shared: ${this.#shared.join(", ")}.` : "";
+    const skip = () => {
+      this.#remove(file);
+      return this.#share();
+    };
+    const agree = () => {
+      this.#agreed.add(file);
+      return this.#share();
+    };
+    this.#ask(
+      `${message}. It has not been shared.${before}`,
+      button("Skip this file", skip),
+      button("Share anyway", agree),
+    );
+  }
+
+  /** Returns whether the user has to answer first. */
+  async #asksAboutCaption() {
+    const caption = this.#caption.value;
+    if (caption === "" || caption === this.#agreedCaption) return false;
+    const warnings = await call("review-caption", { room: this.#reader.room, caption });
+    if (warnings.length === 0) return false;
+    const agree = () => {
+      this.#agreedCaption = caption;
+      return this.#share();
+    };
+    this.#ask(`Check the caption: ${warnings.map(exactWords).join("; ")}.`, button("Share anyway", agree));
+    return true;
   }
 
   #changed() {
@@ -173,12 +197,12 @@ class Preview {
     this.#question.hidden = true;
     try {
       const hasNewWarning = await this.#warning.refresh();
-      if (hasNewWarning) return;
+      if (hasNewWarning || (await this.#asksAboutCaption())) return;
       // This loop also sees what is added or removed meanwhile.
       for (const [file, item] of this.#files) await this.#shareOne(file, item);
     } catch (error) {
       if (!(error instanceof UncheckedPosition)) throw error;
-      this.#ask(error);
+      this.#askAboutPosition(error);
     } finally {
       this.#isSharing = false;
       this.#progress.hidden = true;

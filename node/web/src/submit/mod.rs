@@ -5,6 +5,7 @@ mod output;
 
 use distchat_client::base::emoji;
 use distchat_client::base::hints::Hints;
+use distchat_client::base::notice::Notice;
 use distchat_client::execute::review::{Entry, Facts, Verdict, as_meant, review};
 use distchat_client::execute::{self, ExecutionContext, slash, target};
 use distchat_client::features::files::FileAction;
@@ -13,7 +14,7 @@ use distchat_client::features::private::secret;
 use distchat_client::features::team::TeamAction;
 use distchat_client::features::team::rooms::TeamRooms;
 use distchat_client::model::command::Command;
-use distchat_client::model::policy::Policy;
+use distchat_client::model::policy::{Asking, Policy};
 use distchat_client::model::question::alert;
 use distchat_client::model::question::{Answer, Question};
 use distchat_client::model::report::Report;
@@ -141,6 +142,19 @@ operations! {
             },
         };
         self.run(self.context(room), command, answer).await
+    }
+
+    /// Returns the warnings about a file's caption. The page asks before it uploads the file.
+    #[operation("review-caption", Read, page = Guests)]
+    fn review_caption(&self, room: RoomName, caption: String) -> Vec<Notice> {
+        let teams = self.teams().await;
+        let mut policy = Policy::PAGE;
+        policy.asking = Asking::Never;
+        let warnings = match review(Entry::Text(&caption), &Facts::new(Some(&room), &teams), policy) {
+            Verdict::Warn(warnings) => warnings,
+            Verdict::GoOn | Verdict::Ask(_) | Verdict::Refuse(_) => Vec::new(),
+        };
+        Ok(warnings.iter().map(|warning| teams.read_notice(&escaped(warning))).collect())
     }
 }
 

@@ -64,6 +64,7 @@ fn guests_have_only_these_operations_and_each_names_a_room() {
             "fetch",
             "submit",
             "press",
+            "review-caption",
             "about",
             "search-room",
             "search-room-page",

@@ -18,7 +18,8 @@ pub(super) fn in_line(line: &str, command: &Command, facts: &Facts<'_>) -> Optio
 
 /// Returns the warning about a text that is sent as it is, although it reads like a private command.
 pub(super) fn in_text(text: &str, facts: &Facts<'_>) -> Option<String> {
-    if begins_like_private_command(text.trim_start()) { warning(facts) } else { None }
+    let has_command = begins_like_private_command(text.trim_start()) || text.lines().any(is_private_command);
+    if has_command { warning(facts) } else { None }
 }
 
 fn warning(facts: &Facts<'_>) -> Option<String> {

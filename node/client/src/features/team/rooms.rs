@@ -119,7 +119,8 @@ impl TeamRooms {
 
     /// Takes a notice apart. It may call a private room by its name or by its title.
     pub fn read_notice(&self, text: &str) -> Notice {
-        let mut known = Vec::new();
+        let titled: Vec<_> = self.listed.iter().map(|room| (self.titles.with_name(room), room)).collect();
+        let mut known: Vec<KnownName<'_>> = titled.iter().map(|(name, room)| (name.as_str(), *room)).collect();
         for room in self.private.keys() {
             known.push((room.as_str(), room));
             let title = self.titles.shown(room);
