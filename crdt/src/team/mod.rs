@@ -26,6 +26,7 @@ use crate::{
     id::{Tag, sha256},
     name::PRIVATE_PREFIX,
     private::{self, Lifetime, SECRET_LEN, UNLISTED_SUFFIX},
+    sync::GossipKey,
     sync::Proof,
 };
 
@@ -66,6 +67,14 @@ impl TeamId {
     /// What a relay calls the team.
     pub fn tag(&self) -> Tag {
         Tag(sha256(&[b"distchat/1/team-tag\0", &self.0]))
+    }
+
+    /// Returns the tag and the key of the mailbox through which one person's devices pass each other their direct messages,
+    /// at the team's relay. `seed` is that person's secret key.
+    pub fn device_mailbox(&self, seed: &[u8; 32]) -> (Tag, GossipKey) {
+        let tag = Tag(sha256(&[b"distchat/1/device-tag\0", seed, &self.0]));
+        let key = GossipKey::from_secret(&sha256(&[b"distchat/1/device-mailbox\0", seed, &self.0]));
+        (tag, key)
     }
 
     /// Names the team in a frame from one peer to another, so that only those who know its id recognise it.

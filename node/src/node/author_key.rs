@@ -1,7 +1,9 @@
 //! The key with which this node's author signs.
 
 use aws_lc_rs::signature::{Ed25519KeyPair, KeyPair};
-use distchat_crdt::{AuthorId, RoomName, Signature, Signer, private::Conversation};
+use distchat_crdt::{
+    AuthorId, RoomName, Signature, Signer, private::Conversation, relay::Tag, sync::GossipKey, team::TeamId,
+};
 
 use crate::{
     account::{Keys, names::SecretName},
@@ -29,6 +31,11 @@ impl AuthorKey {
     /// The full name of the own room.
     pub(super) fn own_room(&self) -> Option<RoomName> {
         Conversation::own_room(&self.seed)
+    }
+
+    /// The tag and the key of the mailbox that the user's devices share at a team's relay.
+    pub(super) fn device_mailbox(&self, team: TeamId) -> (Tag, GossipKey) {
+        team.device_mailbox(&self.seed)
     }
 
     /// The secret key. It may be sent only to a device that the user has agreed to link.

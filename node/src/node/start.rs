@@ -10,6 +10,7 @@ use distchat_crdt::{Signer, Zip215};
 use futures::future::BoxFuture;
 use tokio::{
     sync::mpsc,
+    sync::watch,
     task::{JoinError, JoinHandle},
     time::Instant,
 };
@@ -206,6 +207,7 @@ async fn assemble(builder: Builder) -> Result<Node, StartError> {
         observed: Arc::default(),
         mail: Arc::default(),
         relay_work: Arc::default(),
+        conversation_commits: watch::Sender::default(),
         gap_work: Default::default(),
         watches_receipts: Default::default(),
         arrived: Arc::default(),
@@ -242,6 +244,7 @@ async fn assemble(builder: Builder) -> Result<Node, StartError> {
         services: Services::new(shared.events.clone()),
         team_news: Arc::default(),
         is_in_memory: profile.dir().is_none(),
+        directory: profile.dir().map(ToOwned::to_owned),
         defer_joins,
         shared,
         account,

@@ -1,6 +1,6 @@
 //! The handles from which the parts of a node are built.
 
-use std::sync::Arc;
+use std::{path::PathBuf, sync::Arc};
 
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
@@ -29,6 +29,8 @@ pub(super) struct Wiring {
     /// Cancelled when the rooms shut down.
     pub(super) stop: CancellationToken,
     pub(super) is_in_memory: bool,
+    /// The profile's directory.
+    pub(super) directory: Option<PathBuf>,
     /// Whether valid requests to join a team, which have come by mail, are kept for the next start.
     pub(super) defer_joins: bool,
 }

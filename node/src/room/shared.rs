@@ -62,6 +62,8 @@ pub(crate) struct RoomContext {
     pub(crate) mail: Arc<Notify>,
     /// Wakes the task of relays: a private room was opened or closed, or has a new own message.
     pub(crate) relay_work: Arc<Notify>,
+    /// Counts the commits in conversations, which the user's other devices may lack.
+    pub(crate) conversation_commits: watch::Sender<u64>,
     /// The rooms whose gaps are to be compared with those of their peers.
     pub(crate) gap_work: ChangedRooms<()>,
     pub(crate) changed_files: ChangedRooms<super::FileChange>,

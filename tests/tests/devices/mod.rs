@@ -3,6 +3,7 @@
 mod clones;
 mod front_ends;
 mod linking;
+mod relayed;
 mod retiring;
 mod sharing;
 

@@ -230,13 +230,15 @@ pub(in crate::account) fn judge(
     }
 }
 
-/// Whether the user has sent this invitation, to a room that the account lacks: it was restored from an older backup.
-/// A room that was left or forgotten does not come back: it keeps its entry until the whole team is forgotten.
-fn is_to_lost_room(account: &Account, invitation: &ObservedMessage<Invite>) -> bool {
+/// Whether the user has sent this invitation, to a room that the account lacks: they have begun it on another device, or
+/// the account was restored from an older backup.
+/// A room that was left or forgotten here does not come back: it keeps its entry until the whole team is forgotten. That it was
+/// left on another device is known once the two meet.
+fn is_to_lost_room(account: &Account, observed: &Observed, invitation: &ObservedMessage<Invite>) -> bool {
     let room = &invitation.content.room;
     let is_lost = invitation.author == account.me && account.rooms.get(room.topic).is_none();
-    // Another device shares the room itself, and also whether the user has left it.
-    if !is_lost || account.devices.has_others() {
+    // With a retired key, the invitation may be a thief's.
+    if !is_lost || observed.is_retired(account.me) {
         return false;
     }
     let Ok(record) = team_of(account, room) else { return false };
@@ -245,7 +247,7 @@ fn is_to_lost_room(account: &Account, invitation: &ObservedMessage<Invite>) -> b
     is_member && has_space && !unlisted::is_in_roster(record.team(), room)
 }
 
-/// Enters the rooms to which colleagues have added the user, and those that a restore has lost, the oldest first.
+/// Enters the rooms to which colleagues have added the user, and those to which the user has invited, the oldest first.
 pub(in crate::account) fn accept_all(step: &mut Step<'_>, observed: &Observed) -> Result<(), TeamError> {
     let has_conversations = step.context.keys.is_some();
     if !has_conversations {
@@ -260,7 +262,7 @@ pub(in crate::account) fn accept_all(step: &mut Step<'_>, observed: &Observed) -
             enter(step, room)?;
             // A later invitation stays unspent: it may follow a leave on another device, of which this one has yet to hear.
             step.edit(room.topic, |entry| entry.spend(invitation.key.id.0));
-        } else if is_to_lost_room(&step.account, invitation) {
+        } else if is_to_lost_room(&step.account, observed, invitation) {
             enter(step, &invitation.content.room)?;
         }
     }

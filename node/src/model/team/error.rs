@@ -44,7 +44,9 @@ pub enum TeamError {
     #[error("this profile has no team {0}, and only a team's rooms have its name and a slash: `team` lists yours")]
     Unknown(String),
     /// The team has no such room.
-    #[error("there is no room {0}: `team` lists the rooms, and `team room {0}` creates it")]
+    #[error(
+        "there is no room {0}: `team` lists your rooms, and a member of a private one can add you; `team room {0}` creates one that the whole team can read"
+    )]
     UnknownRoom(RoomName),
     /// The name is not of the form `TEAM/ROOM`.
     #[error("{0} is not a team's room: write TEAM/ROOM, such as acme/dev")]

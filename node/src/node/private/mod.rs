@@ -46,7 +46,7 @@ impl Private {
         let conversations = Arc::new(Conversations::new(wiring, driver));
         let reception = Arc::new(Reception::new(wiring, &conversations));
         let courier = Arc::new(Courier::new(wiring, driver, &conversations, homes, sends_envelopes));
-        let relays = Arc::new(Relays::new(wiring, &courier, &driver.upkeep));
+        let relays = Arc::new(Relays::new(wiring, &courier, &driver.upkeep, &conversations, sends_envelopes));
         Self { conversations, relays, reception, courier }
     }
 
@@ -69,7 +69,7 @@ impl Private {
             Ok(Ok(_)) => {}
             failed => tracing::warn!(?failed, "direct messages stay in the outbox until the next start"),
         }
-        let exchanged = timeout(SHUTDOWN_STEP_WAIT, Box::pin(self.relays.flush())).await;
+        let exchanged = timeout(SHUTDOWN_STEP_WAIT, Box::pin(self.relays.last_flush())).await;
         if exchanged.is_err() {
             tracing::warn!("the exchange with a relay is not finished, and goes on at the next start");
         }

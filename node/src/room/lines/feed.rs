@@ -247,6 +247,9 @@ impl CommitReport {
         {
             shared.mail.notify_one();
         }
+        if slot.access.partner().is_some() && !slot.access.is_own_room() {
+            shared.conversation_commits.send_modify(|count| *count += 1);
+        }
         if slot.name.is_private() && messages.iter().any(|message| message.author() == shared.signer.author()) {
             shared.relay_work.notify_one();
         }

@@ -1,10 +1,12 @@
 //! The relays of private rooms and teams. A task exchanges [`mail`] and [`rosters`] with them in [`rounds`]. Users give
-//! [`commands`], which may put an address on [`trial`]. Mail that a relay no longer has leaves [`gaps`].
+//! [`commands`], which may put an address on [`trial`]. Mail that a relay no longer has leaves [`gaps`]. One
+//! person's [`devices`] pass their direct messages through a mailbox of their own.
 //!
 //! A relay's address has three parts: its *key* identifies the relay, its *place* is the host and port, and its *token*
 //! permits the use. A relay *welcomes* a link whose token it accepts.
 
 mod commands;
+mod devices;
 mod gaps;
 mod mail;
 mod parcels;
@@ -21,11 +23,12 @@ use distchat_crdt::{
 use tokio::time::timeout;
 
 use self::{
+    devices::DeviceMail,
     gaps::Gaps,
     rounds::{FormerRelay, MailRounds, Relayed},
 };
 pub(in crate::node) use self::{rosters::RosterMail, trial::Trial};
-use super::courier::Courier;
+use super::{Conversations, courier::Courier};
 use crate::{
     account::{relays::Offer, teams},
     model::private::{
@@ -49,6 +52,7 @@ const EXCHANGE_WAIT: Duration = Duration::from_secs(10);
 pub(in crate::node) struct Relays {
     rounds: Arc<MailRounds>,
     rosters: Arc<RosterMail>,
+    devices: Arc<DeviceMail>,
     gaps: Arc<Gaps>,
     courier: Arc<Courier>,
     observer: Arc<Observer>,
@@ -59,11 +63,19 @@ pub(in crate::node) struct Relays {
 }
 
 impl Relays {
-    pub(super) fn new(wiring: &Wiring, courier: &Arc<Courier>, upkeep: &Arc<Upkeep>) -> Self {
+    pub(super) fn new(
+        wiring: &Wiring,
+        courier: &Arc<Courier>,
+        upkeep: &Arc<Upkeep>,
+        conversations: &Arc<Conversations>,
+        sends_envelopes: bool,
+    ) -> Self {
         let rosters = Arc::new(RosterMail::new(wiring));
+        let devices = Arc::new(DeviceMail::new(wiring, &rosters, conversations, sends_envelopes));
         let gaps = Arc::new(Gaps::new(wiring));
         Self {
-            rounds: Arc::new(MailRounds::new(wiring, &rosters, &gaps)),
+            rounds: Arc::new(MailRounds::new(wiring, &rosters, &devices, &gaps)),
+            devices,
             gaps,
             rosters,
             courier: courier.clone(),
@@ -127,6 +139,11 @@ impl Relays {
             // Without the roster, the members cannot open the messages.
             is_deposited = self.account.read().teams.get(team).is_some_and(teams::mail::is_deposited);
             failure = self.rosters.failure(team);
+            // Whoever waits for the team's mail also waits for the direct messages from their other devices.
+            if let Some(devices) = self.devices.status(team) {
+                is_fetched = devices.is_fetched;
+                failure = failure.or(devices.fetch_failure);
+            }
         }
         for Relayed { slot: part, .. } in all {
             if part.name != room.slot.name {
@@ -229,8 +246,21 @@ impl Relays {
         self.flush().await;
     }
 
+    /// Like [`Self::flush`], for a node that shuts down. It may have run too briefly to reach the relay that its direct
+    /// messages pass through to the user's other devices.
+    pub(super) async fn last_flush(&self) {
+        self.flush().await;
+        let relays = self.devices.relays_with_news();
+        if let Some(links) = self.network.links()
+            && !relays.is_empty()
+        {
+            wait_while_any(links, &relays, |link| link.state == RelayState::Connecting).await;
+            self.flush().await;
+        }
+    }
+
     /// Runs rounds until no mail is left.
-    pub(super) async fn flush(&self) {
+    async fn flush(&self) {
         let mut has_more = true;
         while has_more {
             has_more = self.rounds.round(rounds::FetchScope::NewMail).await;

@@ -26,6 +26,7 @@ use tokio::{
 
 use super::{
     RosterMail,
+    devices::DeviceMail,
     gaps::Gaps,
     link_status,
     mail::{MailError, MailProgress, MailboxClient, RETRY, RemoteMailbox},
@@ -101,6 +102,7 @@ pub(super) struct MailRounds {
     silent_hosts: watch::Sender<BTreeSet<RelayAddress>>,
     client: Arc<MailboxClient>,
     rosters: Arc<RosterMail>,
+    devices: Arc<DeviceMail>,
     files: Arc<FileService>,
     gaps: Arc<Gaps>,
     account: Arc<AccountFile>,
@@ -114,7 +116,7 @@ pub(super) struct MailRounds {
 }
 
 impl MailRounds {
-    pub(super) fn new(wiring: &Wiring, rosters: &Arc<RosterMail>, gaps: &Arc<Gaps>) -> Self {
+    pub(super) fn new(wiring: &Wiring, rosters: &Arc<RosterMail>, devices: &Arc<DeviceMail>, gaps: &Arc<Gaps>) -> Self {
         Self {
             turn: Mutex::default(),
             links_turn: std::sync::Mutex::default(),
@@ -124,6 +126,7 @@ impl MailRounds {
             silent_hosts: watch::Sender::default(),
             client: Arc::new(MailboxClient::new(wiring, rosters)),
             rosters: rosters.clone(),
+            devices: devices.clone(),
             files: wiring.files.clone(),
             gaps: gaps.clone(),
             account: wiring.account.clone(),
@@ -142,6 +145,7 @@ impl MailRounds {
         let mut link_changes = links.changes();
         let mut account_changes = self.account.changes();
         let mut plan_changes = self.plan.clone();
+        let mut direct_messages = self.devices.new_messages();
         plan_changes.mark_changed();
         loop {
             let mut round = pin!(self.round(FetchScope::NewMail));
@@ -152,14 +156,17 @@ impl MailRounds {
                 }
             };
             let has_mail_failed = self.progress.borrow().values().any(|progress| progress.failure.is_some());
-            let has_failed = has_mail_failed || self.has_former_failed.load(Ordering::Relaxed);
+            let has_failed =
+                has_mail_failed || self.devices.has_failed() || self.has_former_failed.load(Ordering::Relaxed);
             sleep(PAUSE).await;
             let roster_at = self.rosters.deadline();
+            let has_device_mail = !self.devices.teams().is_empty();
             tokio::select! {
                 () = std::future::ready(()), if has_more => {}
                 () = self.relay_work.notified() => {}
                 _ = link_changes.changed() => {}
                 _ = account_changes.changed() => {}
+                _ = direct_messages.changed(), if has_device_mail => {}
                 _ = plan_changes.changed() => self.end_unused_mailboxes().await,
                 () = sleep_until(roster_at.unwrap_or_else(Instant::now)), if roster_at.is_some() => {}
                 () = sleep(RETRY), if has_failed => {}
@@ -251,6 +258,11 @@ impl MailRounds {
                 link.tags.insert(team.tag());
             }
         }
+        for (team, address) in self.devices.teams() {
+            if let Some(link) = links.add(address) {
+                link.tags.insert(self.devices.tag(team));
+            }
+        }
         for relay in former {
             links.add(relay.address);
         }
@@ -293,9 +305,7 @@ impl MailRounds {
             }
             new_progress.insert((mailbox.id, mailbox.tag), after);
         }
-        // A deposit may have added a mailbox key to a roster, which the next round must deposit.
-        let have_teams_changed = account_before.teams != self.account.read().teams;
-        let has_more = have_teams_changed || new_progress.values().any(|progress| progress.has_more);
+        let have_rooms_more = new_progress.values().any(|progress| progress.has_more);
         let mut refusals = self.rosters.refusals();
         for ((_, tag), progress) in &new_progress {
             if let Some(MailError::Refused(refusal)) = progress.failure {
@@ -315,7 +325,11 @@ impl MailRounds {
             }
         }
         self.has_former_failed.store(has_former_failed, Ordering::Relaxed);
-        has_more
+        // The devices come last: the rooms' mail is more urgent, and may say that the user's key is retired.
+        let have_devices_more = !have_rooms_more && Box::pin(self.devices.round(fetches_all)).await;
+        // A deposit may have added a mailbox key to a roster, which the next round must deposit.
+        let have_teams_changed = account_before.teams != self.account.read().teams;
+        have_teams_changed || have_rooms_more || have_devices_more
     }
 
     /// Exchanges a part of one room's mail. The room counts as fetched only once its gaps are known.

@@ -278,7 +278,7 @@ fn is_left_out(name: &Path) -> bool {
         return shared == Path::new("uploads") || ends_in(&["part", "wanted", "spare", "unsent"]);
     }
     let name = name.to_string_lossy();
-    matches!(&*name, "lock" | "socket" | "notifications" | record::FILE | RETIRING_FILE)
+    matches!(&*name, "lock" | "socket" | "notifications" | "device-mail.cbor" | record::FILE | RETIRING_FILE)
         || ["history.", "history-", "search.sqlite3", "distchat.log"].iter().any(|start| name.starts_with(start))
         || ends_in(&["tmp", "lock"])
 }

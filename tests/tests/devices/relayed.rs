@@ -1,0 +1,111 @@
+//! Ann's desktop and laptop are never online together, and are in a team with a relay.
+
+use distchat_tests::{
+    Launch, Machine,
+    helpers::{
+        command::{patient, run},
+        devices::link,
+        disk::is_on_disk,
+        relay::{LocalRelay, remote},
+        team::{accept, create_room, invite},
+        wait::wait_line,
+    },
+};
+
+struct Team {
+    _relay: LocalRelay,
+    desktop: Launch,
+    laptop: Launch,
+    bob: Launch,
+}
+
+fn team() -> Team {
+    let relay = LocalRelay::start();
+    let home = Machine::loopback();
+    let desktop = patient(&home.chat("ann").nick("ann"));
+    let laptop = patient(&home.chat("laptop"));
+    let [bob, cyd] = ["bob", "cyd"].map(|name| patient(&remote(name)));
+    run(&desktop, &["team", "create", "acme", "--via", &relay.address]);
+    let mut owner = desktop.clone().start();
+    for member in [&bob, &cyd] {
+        let mut chat = member.clone().start();
+        accept(&chat, &invite(&owner));
+        chat.stop();
+    }
+    owner.stop();
+    link(&desktop, &laptop);
+    Team { _relay: relay, desktop, laptop, bob }
+}
+
+#[track_caller]
+fn fetch(reader: &Launch, room: &str) -> Vec<String> {
+    let printed = run(reader, &["history", room, "--sync"]);
+    printed.iter().filter_map(|object| object["text"].as_str()).map(str::to_owned).collect()
+}
+
+/// Lets the laptop and Bob exchange two direct messages while both are online, so that neither needs an envelope.
+fn talk(laptop: &Launch, bob: &Launch, [question, answer]: [&str; 2]) {
+    let mut bobs_chat = bob.clone().start();
+    let mut laptops_chat = laptop.clone().start();
+    laptops_chat.wait_peers(1);
+    laptops_chat.send(&format!("/msg bob {question}"));
+    bobs_chat.wait_text(question);
+    bobs_chat.send(&format!("/msg ann {answer}"));
+    wait_line(laptop, "dm/bob", answer);
+    laptops_chat.stop();
+    bobs_chat.stop();
+}
+
+#[test]
+#[ignore = "slow"]
+fn rooms_begun_on_the_laptop_open_on_the_desktop() {
+    let team = team();
+    let deal = create_room(&team.laptop, "acme/deal", &["bob"]);
+    run(&team.laptop, &["send", &deal, "in private"]);
+    run(&team.laptop, &["send", "dm/bob,cyd", "from the laptop"]);
+
+    run(&team.desktop, &["send", "dm/bob,cyd", "from the desktop"]);
+    assert_eq!(fetch(&team.desktop, "acme/deal"), ["in private"]);
+    assert_eq!(fetch(&team.bob, "dm/ann,cyd"), ["from the laptop", "from the desktop"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn direct_messages_reach_the_desktop_unless_envelopes_are_off() {
+    let team = team();
+    talk(&team.laptop, &team.bob, ["lunch?", "at noon"]);
+    run(&team.laptop, &["send", "dm/me", "my own note"]);
+    assert_eq!(fetch(&team.desktop, "dm/bob"), ["lunch?", "at noon"]);
+    assert!(!is_on_disk(&team.desktop, "my own note"));
+
+    talk(&team.laptop.clone().options(["--no-envelopes"]), &team.bob, ["off the relay", "agreed"]);
+    fetch(&team.laptop, "dm/bob");
+    assert_eq!(fetch(&team.desktop, "dm/bob"), ["lunch?", "at noon"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn block_on_the_desktop_holds_and_a_lost_cursor_loses_nothing() {
+    let team = team();
+    talk(&team.laptop, &team.bob, ["first", "second"]);
+    assert_eq!(fetch(&team.desktop, "dm/bob"), ["first", "second"]);
+    std::fs::write(team.laptop.profile_dir().join("device-mail.cbor"), "damaged").unwrap();
+    talk(&team.laptop, &team.bob, ["third", "fourth"]);
+    assert_eq!(fetch(&team.desktop, "dm/bob"), ["first", "second", "third", "fourth"]);
+
+    run(&team.desktop, &["block", "bob"]);
+    talk(&team.laptop, &team.bob, ["fifth", "unwanted"]);
+    fetch(&team.desktop, "acme/general");
+    assert!(!is_on_disk(&team.desktop, "unwanted"));
+}
+
+#[test]
+#[ignore = "slow"]
+fn forgotten_conversation_stays_forgotten() {
+    let team = team();
+    talk(&team.laptop, &team.bob, ["forget this", "and this"]);
+    run(&team.laptop, &["forget", "dm/bob", "--yes"]);
+    fetch(&team.laptop, "acme/general");
+    let contacts = run(&team.laptop, &["contacts"]);
+    assert!(!contacts[0]["contacts"].to_string().contains("dm/bob"), "{contacts:?}");
+}
