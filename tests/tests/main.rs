@@ -21,6 +21,7 @@
 //! | `relay` | running and using a relay: NATs, the mailbox, files, missing days |
 //! | `release` | compatibility with the releases and with other builds |
 //! | `snapshots` | what every command prints and returns: on a pipe, with `--json`, and at a terminal |
+//! | `stories` | random stories of a team, against a model of who must have each text |
 //! | `teams` | teams: joining, roles, removals, private rooms, titles, exports |
 //! | `web` | the web page in Chromium, and its routes |
 //!
@@ -76,6 +77,8 @@ mod release;
 #[cfg(target_os = "linux")]
 mod snapshots;
 #[cfg(target_os = "linux")]
+mod stories;
+#[cfg(target_os = "linux")]
 mod teams;
 #[cfg(target_os = "linux")]
 mod web;
@@ -83,4 +86,4 @@ mod web;
 #[cfg(not(unix))]
 skipped!("skipped: needs the signals, terminals or sockets of Unix": chat);
 #[cfg(not(target_os = "linux"))]
-skipped!("skipped: needs /proc or LD_PRELOAD of Linux": bots, devices, files, hostile, inbox, install, lab, messages, private, relay, snapshots, teams, web);
+skipped!("skipped: needs /proc or LD_PRELOAD of Linux": bots, devices, files, hostile, inbox, install, lab, messages, private, relay, snapshots, stories, teams, web);

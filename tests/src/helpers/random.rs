@@ -2,21 +2,30 @@
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
+/// Takes a seed from `DISTCHAT_SEED`, or else from the clock. The output of a failed test contains the seed.
+pub fn seed() -> u64 {
+    let seed = match std::env::var("DISTCHAT_SEED") {
+        Ok(seed) => seed.parse().expect("DISTCHAT_SEED is a number"),
+        Err(_) => {
+            let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_nanos() as u64;
+            now ^ (u64::from(std::process::id()) << 32)
+        }
+    };
+    eprintln!("DISTCHAT_SEED={seed}");
+    seed
+}
+
 /// SplitMix64.
 pub struct Random(u64);
 
 impl Random {
-    /// Takes the seed from `DISTCHAT_SEED`, or else from the clock. The output of a failed test contains the seed.
-    pub fn seeded() -> Self {
-        let seed = match std::env::var("DISTCHAT_SEED") {
-            Ok(seed) => seed.parse().expect("DISTCHAT_SEED is a number"),
-            Err(_) => {
-                let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_nanos() as u64;
-                now ^ (u64::from(std::process::id()) << 32)
-            }
-        };
-        eprintln!("DISTCHAT_SEED={seed}");
+    pub fn new(seed: u64) -> Self {
         Self(seed)
+    }
+
+    /// Begins with the test's [`seed`].
+    pub fn seeded() -> Self {
+        Self(seed())
     }
 
     /// Returns a number below `end`.

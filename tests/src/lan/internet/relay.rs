@@ -35,6 +35,13 @@ impl Relay {
         assert_eq!(address(&self.process), self.address, "a restart has changed the relay's address");
     }
 
+    /// Like [`Relay::restart`], with a clock that is wrong by `offset`, such as `+40d`.
+    pub fn restart_at(&mut self, offset: &str) {
+        self.process.kill9();
+        self.process = Chat::start(self.process.launch().clone().clock(offset));
+        assert_eq!(address(&self.process), self.address, "a restart has changed the relay's address");
+    }
+
     /// Returns all files on its machine.
     pub fn files(&self) -> Vec<PathBuf> {
         files(&self.directory)

@@ -1,0 +1,243 @@
+//! The end of a story: all computers are online in turn, and then together. Each is compared with the model both times.
+
+use std::{
+    collections::BTreeSet,
+    fmt,
+    time::{Duration, Instant},
+};
+
+use distchat_tests::{
+    PATIENCE,
+    helpers::{command::string_of, team::GENERAL},
+};
+
+use super::{
+    agreement::{Comparison, Delivered},
+    excuses::{Breach, Case, Meeting},
+    model::{Duty, Post},
+    player::Player,
+    step::{Act, Computer, Place, Room, Step},
+    view::{View, items},
+};
+
+/// How long a computer that is alone has to take in the mail that it has fetched.
+const PATIENCE_ALONE: Duration = Duration::from_secs(20);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Kind {
+    /// A rightful reader lacks a text, and was not told.
+    Missing,
+    /// Somebody else has it, and the writer was not warned.
+    Leaked,
+    /// Two ways to read disagree.
+    Disagreement,
+    /// A command has reported success, and had no effect.
+    NoEffect,
+    /// A command that has to work has failed.
+    Failed,
+}
+
+#[derive(Clone)]
+pub(super) struct Finding {
+    pub(super) kind: Kind,
+    pub(super) text: String,
+}
+
+impl fmt::Display for Finding {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "{:?}: {}", self.kind, self.text)
+    }
+}
+
+#[derive(Default)]
+pub(super) struct Verdict {
+    pub(super) findings: Vec<Finding>,
+    /// The names of the excuses that were needed.
+    pub(super) excuses: BTreeSet<&'static str>,
+}
+
+/// Ends at the first computer that has findings.
+pub(super) fn check(player: &mut Player) -> Verdict {
+    let computers: Vec<Computer> = player.model.computers.keys().copied().collect();
+    let mut check = Check { player, delivered: Delivered::new(), verdict: Verdict::default() };
+    for computer in &computers {
+        check.play(*computer, Act::Stop);
+    }
+    // The first turn leaves at the relay what is still unsent.
+    for computer in &computers {
+        check.play(*computer, Act::Start(Place::Home));
+        check.play(*computer, Act::Stop);
+    }
+    for computer in &computers {
+        check.play(*computer, Act::Start(Place::Home));
+        if !check.passes(*computer, Meeting::InTurn) {
+            return check.verdict;
+        }
+        check.play(*computer, Act::Stop);
+    }
+    for computer in &computers {
+        check.play(*computer, Act::Start(Place::Office));
+    }
+    // Those who must lack texts come last, when all that could reach them has.
+    let (members, others): (Vec<_>, Vec<_>) = computers.iter().partition(|computer| check.is_in_use(**computer));
+    for computer in members.into_iter().chain(others) {
+        if !check.passes(computer, Meeting::Together) {
+            break;
+        }
+    }
+    check.verdict
+}
+
+struct Check<'a> {
+    player: &'a mut Player,
+    delivered: Delivered,
+    verdict: Verdict,
+}
+
+impl Check<'_> {
+    fn play(&mut self, computer: Computer, act: Act) {
+        self.player.play(&Step::At(computer, act));
+    }
+
+    fn is_in_use(&self, computer: Computer) -> bool {
+        self.player.model.is_in_use(computer)
+    }
+
+    /// Looks again and again, since messages may still be on their way.
+    fn passes(&mut self, computer: Computer, meeting: Meeting) -> bool {
+        let deadline = Instant::now() + if meeting == Meeting::InTurn { PATIENCE_ALONE } else { PATIENCE };
+        loop {
+            let verdict = self.look(computer, meeting);
+            let is_final = verdict.findings.iter().any(|finding| finding.kind == Kind::Leaked);
+            if verdict.findings.is_empty() || is_final || Instant::now() > deadline {
+                self.verdict.excuses.extend(verdict.excuses);
+                self.verdict.findings = verdict.findings;
+                return self.verdict.findings.is_empty();
+            }
+            std::thread::sleep(Duration::from_secs(2));
+        }
+    }
+
+    fn look(&mut self, computer: Computer, meeting: Meeting) -> Verdict {
+        let view = View::read(&self.player.world, computer);
+        let mut look = Look { player: self.player, computer, meeting, view: &view, verdict: Verdict::default() };
+        look.texts();
+        let is_in_use = self.is_in_use(computer);
+        if is_in_use {
+            look.members();
+            look.titles();
+        }
+        let mut verdict = look.verdict;
+        if is_in_use && verdict.findings.is_empty() {
+            let mut comparison = Comparison { world: &mut self.player.world, computer, view: &view };
+            for difference in comparison.differences(&mut self.delivered) {
+                let text = format!("{computer}, online {meeting:?}: {difference}");
+                verdict.findings.push(Finding { kind: Kind::Disagreement, text });
+            }
+        }
+        verdict
+    }
+}
+
+/// One look at one computer.
+struct Look<'a> {
+    player: &'a Player,
+    computer: Computer,
+    meeting: Meeting,
+    view: &'a View,
+    verdict: Verdict,
+}
+
+impl Look<'_> {
+    fn texts(&mut self) {
+        let model = &self.player.model;
+        for post in &model.posts {
+            match model.duty(self.computer, post) {
+                Duty::MustHave => self.must_have(post),
+                Duty::MustLack(since) => self.must_lack(post, since),
+                Duty::MayHave => {}
+            }
+        }
+    }
+
+    fn must_have(&mut self, post: &Post) {
+        let is_shown = |word| self.view.shown.contains(&word);
+        let is_lacking = post.word.is_some_and(|word| !is_shown(word) && !self.player.model.is_replaced(word));
+        let is_unchanged = post.replaces.is_some_and(is_shown);
+        if !(is_lacking || is_unchanged) || self.is_told_of_gap(post) {
+            return;
+        }
+        let breach = Breach::Missing { post, has_room: self.has_room(post) };
+        let kind = if is_unchanged { Kind::NoEffect } else { Kind::Missing };
+        self.report(kind, breach, &format!("lacks {post:?}"));
+    }
+
+    fn must_lack(&mut self, post: &Post, since: Option<usize>) {
+        let Some(word) = post.word else { return };
+        let is_here = self.view.shown.contains(&word) || self.view.on_disk.contains(&word);
+        let is_thief = self.player.model.computers[&self.computer].stolen_at.is_some();
+        let is_named = self.player.sent[&word].warnings.contains(self.computer.owner.name());
+        let was_warned = since.is_some() && is_named && !is_thief;
+        if is_here && !was_warned {
+            self.report(Kind::Leaked, Breach::Leaked { post, since }, &format!("has {post:?}"));
+        }
+    }
+
+    /// Returns the name that a post's room has on all computers. Conversations have none.
+    fn room_name(&self, post: &Post) -> Option<&String> {
+        let word = post.replaces.or(post.word)?;
+        Some(&self.player.sent[&word].room).filter(|name| !name.starts_with("dm/"))
+    }
+
+    fn has_room(&self, post: &Post) -> bool {
+        self.room_name(post).is_none_or(|name| self.view.histories.contains_key(name))
+    }
+
+    /// The notice in a team's open room also speaks of direct messages and invitations.
+    fn is_told_of_gap(&self, post: &Post) -> bool {
+        let own_history = self.room_name(post).and_then(|name| self.view.histories.get(name));
+        let history = own_history.or(self.view.histories.get(GENERAL));
+        self.meeting == Meeting::InTurn && history.is_some_and(|history| history.tells_of_missing_days)
+    }
+
+    fn members(&mut self) {
+        let outcome = self.player.world.ask(self.computer, &["team", "members", "acme"], "").expect_success();
+        let listed: BTreeSet<String> =
+            items(outcome.field("members")).map(|member| string_of(&member["author"])).collect();
+        let current = self.player.keys.iter().filter(|(person, _)| self.player.model.is_member(**person));
+        let expected: BTreeSet<String> = current.map(|(_, key)| key.clone()).collect();
+        if listed != expected {
+            self.add_finding(Kind::NoEffect, &format!("lists the members {listed:?}, and not {expected:?}"));
+        }
+    }
+
+    fn titles(&mut self) {
+        let model = &self.player.model;
+        for (number, room) in &model.rooms {
+            let Some(title) = &room.title else { continue };
+            let name = &self.player.room_names[number];
+            let is_here = self.view.histories.contains_key(name);
+            let is_reader = model.is_reader(self.computer.owner, &Room::Team(*number));
+            let has_title = self.view.team["titles"][name].as_str().is_some_and(|shown| shown.contains(&title.text));
+            if is_here && is_reader && !has_title {
+                let text = format!("does not call {name} {:?}", title.text);
+                self.report(Kind::NoEffect, Breach::OldTitle { day: title.day }, &text);
+            }
+        }
+    }
+
+    fn report(&mut self, kind: Kind, breach: Breach<'_>, text: &str) {
+        let case = Case { model: &self.player.model, meeting: self.meeting, reader: self.computer, breach };
+        match case.excuse() {
+            Some(name) => {
+                self.verdict.excuses.insert(name);
+            }
+            None => self.add_finding(kind, text),
+        }
+    }
+
+    fn add_finding(&mut self, kind: Kind, text: &str) {
+        let text = format!("{}, online {:?}: {text}", self.computer, self.meeting);
+        self.verdict.findings.push(Finding { kind, text });
+    }
+}

@@ -1,0 +1,254 @@
+//! Plays the steps of a story with the real program, and tells the model of those that it reports as done.
+
+use std::{collections::BTreeMap, fs};
+
+use distchat_tests::helpers::{team, wait::eventually};
+
+use super::{
+    model::Model,
+    step::{Act, Computer, Form, GENERAL, LIFETIME_DAYS, Person, Room, RoomNumber, Step, Word},
+    view,
+    world::{Outcome, World},
+};
+
+/// What the program has told the writer of a message.
+pub(super) struct Sent {
+    id: String,
+    /// The room's local name on the writer's computer.
+    pub(super) room: String,
+    pub(super) warnings: String,
+}
+
+pub(super) struct Player {
+    pub(super) world: World,
+    pub(super) model: Model,
+    /// The local names of the team's rooms.
+    pub(super) room_names: BTreeMap<RoomNumber, String>,
+    pub(super) sent: BTreeMap<Word, Sent>,
+    /// The current keys of those who have ever joined.
+    pub(super) keys: BTreeMap<Person, String>,
+    pub(super) refusals: usize,
+}
+
+impl Player {
+    pub(super) fn new(world: World) -> Self {
+        let room_names = BTreeMap::from([(GENERAL, team::GENERAL.to_owned())]);
+        Self { world, model: Model::new(), room_names, sent: BTreeMap::new(), keys: BTreeMap::new(), refusals: 0 }
+    }
+
+    pub(super) fn found_team(&mut self) {
+        let relay = self.world.relay_address();
+        let words = ["--nick", "ann", "team", "create", "acme", "--via", &relay];
+        self.world.run(Person::Ann.desktop(), &words).expect_success();
+        self.read_key(Person::Ann);
+    }
+
+    pub(super) fn play(&mut self, step: &Step) {
+        if !self.model.allows(step) {
+            return;
+        }
+        let is_done = match step {
+            Step::Days(days) => {
+                self.world.pass_days(*days);
+                true
+            }
+            Step::At(computer, act) => self.act(*computer, act),
+        };
+        if is_done {
+            self.model.apply(step);
+        } else {
+            self.refusals += 1;
+        }
+    }
+
+    /// Returns whether the program has reported success. A computer may refuse what concerns a room or a person that it
+    /// has not heard of: whether it should have, shows in the texts that it has in the end.
+    fn act(&mut self, computer: Computer, act: &Act) -> bool {
+        if self.world.is_running(computer) && !matches!(act, Act::Stop | Act::Kill) {
+            self.sync(computer, team::GENERAL);
+        }
+        match act {
+            Act::Write { room, word, form } => return self.write(computer, room, *word, *form),
+            Act::Edit { old, new } => return self.change(computer, *old, Some(*new)),
+            Act::Delete(old) => return self.change(computer, *old, None),
+            Act::CreateOpen { room, is_disappearing } => return self.create(computer, *room, *is_disappearing, None),
+            Act::CreatePrivate { room, is_disappearing, with } => {
+                return self.create(computer, *room, *is_disappearing, Some(*with));
+            }
+            Act::Rename { room, title } => {
+                return self.world.run(computer, &["team", "rename", &self.room_names[room], title]).is_success();
+            }
+            Act::Add { room, person } => {
+                let who = self.name_of(*person);
+                return self.world.run(computer, &["invite", &self.room_names[room], &who]).is_success();
+            }
+            Act::ShutOut { room, person, fresh } => {
+                let who = self.name_of(*person);
+                let outcome = self.world.run(computer, &["remove", &self.room_names[room], &who, "--yes"]);
+                return self.note_room(*fresh, &outcome);
+            }
+            Act::LeaveRoom(room) => return self.world.enter(computer, &self.room_names[room], "/leave").is_success(),
+            Act::Start(place) => {
+                self.world.carry(computer, *place);
+                self.start(computer);
+            }
+            Act::Stop => self.world.stop(computer),
+            Act::Kill => self.world.kill(computer),
+            Act::Admit(person) => self.admit(computer, *person),
+            Act::Remove(person) => self.remove(computer, *person),
+            Act::LeaveTeam => {
+                self.world.run(computer, &["team", "leave", "acme", "--yes"]).expect_success();
+            }
+            Act::LinkLaptop => self.world.link(computer.owner),
+            Act::Backup => {
+                let file = self.world.path(computer, "backup");
+                self.world.run(computer, &["backup", &file, "--force"]).expect_success();
+            }
+            Act::Restore => {
+                let file = self.world.path(computer, "backup");
+                self.world.lose_disk(computer);
+                self.world.run(computer, &["restore", &file]).expect_success();
+            }
+            Act::ReplaceKey(person) => self.replace_key(computer, *person),
+        }
+        true
+    }
+
+    /// Starts a daemon, and fetches the mail of each room, also of those that the mail brings.
+    fn start(&mut self, computer: Computer) {
+        self.world.start(computer);
+        self.sync(computer, team::GENERAL);
+        if !self.model.is_in_use(computer) {
+            return;
+        }
+        let mut synced = vec![team::GENERAL.to_owned()];
+        loop {
+            let mut rooms = view::team_rooms(&view::team(&self.world, computer));
+            rooms.retain(|room| !synced.contains(room));
+            if rooms.is_empty() {
+                return;
+            }
+            for room in &rooms {
+                self.sync(computer, room);
+            }
+            synced.extend(rooms);
+        }
+    }
+
+    /// A failure is no finding by itself: there may be missing days, or the computer may be out of the team.
+    fn sync(&self, computer: Computer, room: &str) {
+        // The mail is always awaited. Others get time to give a former member what they should not.
+        let patience = if self.model.is_in_use(computer) { "0" } else { "2" };
+        self.world.ask(computer, &["history", room, "--sync", "-n", "1", "--linger", patience], "");
+    }
+
+    fn write(&mut self, computer: Computer, room: &Room, word: Word, form: Form) -> bool {
+        let room = self.room_name(computer.owner, room);
+        let text = word.text();
+        let outcome = match form {
+            Form::Text => self.world.run(computer, &["send", &room, &text]),
+            Form::Reply => self.world.enter(computer, &room, &format!("/reply {text}")),
+            Form::File => {
+                let file = self.world.path(computer, "file.txt");
+                self.world.script.line(format!("echo {word} >{}", self.world.script.quote(&[&file])));
+                fs::write(&file, format!("{word}\n")).unwrap();
+                self.world.run(computer, &["share", &room, &file, "--caption", &text])
+            }
+        };
+        let has_text = |object: &&serde_json::Value| object["text"] == text || object["caption"] == text;
+        let Some(message) = outcome.objects.iter().find(has_text) else { return false };
+        let [id, room] = ["id", "room"].map(|field| message[field].as_str().unwrap().to_owned());
+        self.world.script.capture(&word.to_string(), "id", &id);
+        self.sent.insert(word, Sent { id, room, warnings: outcome.stderr });
+        true
+    }
+
+    fn change(&mut self, computer: Computer, old: Word, new: Option<Word>) -> bool {
+        let id = self.sent[&old].id.clone();
+        let room = self.sent[&old].room.clone();
+        let Some(new) = new else { return self.world.run(computer, &["delete", &room, "--id", &id]).is_success() };
+        let outcome = self.world.run(computer, &["edit", &room, "--id", &id, &new.text()]);
+        let is_done = outcome.is_success();
+        self.sent.insert(new, Sent { id, room, warnings: outcome.stderr });
+        is_done
+    }
+
+    fn create(&mut self, computer: Computer, room: RoomNumber, is_disappearing: bool, with: Option<Person>) -> bool {
+        let name = format!("acme/room{room}");
+        let lifetime = format!("{LIFETIME_DAYS}d");
+        let colleague = with.map(|person| self.name_of(person));
+        let mut words = vec!["team", "room", &name];
+        if is_disappearing {
+            words.extend(["--keep", &lifetime]);
+        }
+        if let Some(colleague) = &colleague {
+            words.extend(["--private", "--with", colleague]);
+        }
+        let outcome = self.world.run(computer, &words);
+        self.note_room(room, &outcome)
+    }
+
+    fn note_room(&mut self, room: RoomNumber, outcome: &Outcome) -> bool {
+        if outcome.is_success() {
+            let joined = outcome.objects.iter().find(|object| object["event"] == "joined");
+            let name = joined.map_or_else(|| outcome.text("room"), |joined| joined["room"].as_str().unwrap().into());
+            self.world.script.capture(&format!("room{room}"), "room", &name);
+            self.room_names.insert(room, name);
+        }
+        outcome.is_success()
+    }
+
+    /// If no member is online, the request and its answer go through the relay.
+    fn admit(&mut self, admin: Computer, person: Person) {
+        let newcomer = person.desktop();
+        if !self.world.is_running(admin) {
+            self.world.run(admin, &["history", team::GENERAL, "--sync"]);
+        }
+        let invitation = self.world.run(admin, &["team", "invite", "acme"]).expect_success().text("invitation");
+        self.world.script.capture("invitation", "invitation", &invitation);
+        let is_in = self.world.run(newcomer, &["--nick", person.name(), "accept", &invitation]).is_success();
+        if !is_in {
+            eventually("the newcomer is a member", || {
+                self.world.run(admin, &["history", team::GENERAL, "--sync"]);
+                self.world.run(newcomer, &["team"]).field("teams")[0]["standing"] == "member"
+            });
+        }
+        self.read_key(person);
+    }
+
+    fn remove(&mut self, admin: Computer, person: Person) {
+        let who = self.name_of(person);
+        self.world.run(admin, &["team", "remove", "acme", &who, "--yes"]).expect_success();
+    }
+
+    fn replace_key(&mut self, admin: Computer, person: Person) {
+        self.world.stop(person.laptop());
+        self.world.stop(person.desktop());
+        self.remove(admin, person);
+        self.world.run(person.desktop(), &["retire", "--yes"]).expect_success();
+        self.admit(admin, person);
+    }
+
+    fn read_key(&mut self, person: Person) {
+        let key = self.world.run(person.desktop(), &["id"]).text("author");
+        self.world.script.capture(person.name(), "author", &key);
+        self.keys.insert(person, key);
+    }
+
+    /// Once somebody has had two keys, commands ask for the key.
+    fn name_of(&self, person: Person) -> String {
+        let has_new_key = self.model.people[&person].key_replaced_at.is_some();
+        if has_new_key { self.keys[&person].clone() } else { person.name().to_owned() }
+    }
+
+    fn room_name(&self, writer: Person, room: &Room) -> String {
+        match room {
+            Room::Team(number) => self.room_names[number].clone(),
+            Room::Between(people) => {
+                let others = people.iter().filter(|person| **person != writer);
+                let names: Vec<&str> = others.map(|person| person.name()).collect();
+                format!("dm/{}", names.join(","))
+            }
+        }
+    }
+}
