@@ -3,11 +3,13 @@
 use std::fmt;
 
 const PREAMBLE: &str = r#"cd "$(mktemp -d)"; days=0
-program() { FAKETIME_DONT_FAKE_MONOTONIC=1 faketime -f "+${days}d" distchat --json --data-dir data "$@"; }
-at() { place=$1 name=$2; shift 2; program --name "$name" --run-dir "$PWD/$place" --no-mdns --listen /ip4/127.0.0.1/tcp/0 "$@"; }
+program() { FAKETIME_DONT_FAKE_MONOTONIC=1 faketime -f "+${days}d" \
+    sh -c 'echo $$ >process; exec distchat --json --data-dir data --no-mdns "$@"' - "$@"; }
+at() { place=$1 name=$2; shift 2; program --name "$name" --run-dir "$PWD/$place" --listen /ip4/127.0.0.1/tcp/0 "$@"; }
 field() { jq -r ".$1 // empty" | head -1; }
 signal() { kill "-$1" "$(at nowhere "$2" id | field process)"; sleep 3; }
-start_relay() { program relay --public 127.0.0.1 >relay.json & sleep 2; }
+start_relay() { program --listen /ip4/127.0.0.1/tcp/7652 relay --public 127.0.0.1 >relay.json & sleep 2; relay_process=$(cat process); }
+stop_relay() { kill "$relay_process"; sleep 1; }
 start_relay; relay=$(field address <relay.json)"#;
 
 #[derive(Clone, Default)]

@@ -167,7 +167,7 @@ impl World {
     pub(super) fn pass_days(&mut self, days: u32) {
         self.stop_all();
         self.day += days;
-        self.script.line(format!("pkill -s 0 -x distchat; days={}; sleep 1; start_relay", self.day));
+        self.script.line(format!("stop_relay; days={}; start_relay", self.day));
         self.relay.restart_at(&format!("+{}d", self.day));
     }
 
