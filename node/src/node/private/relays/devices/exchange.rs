@@ -102,7 +102,8 @@ impl DeviceMailbox<'_> {
     /// Imports one page, if there may be one. Returns whether there is more.
     pub(super) async fn fetch(&self, progress: &mut Progress, always: bool) -> Result<bool, MailError> {
         let has_news = !progress.is_fetched || progress.fetched_version != self.version;
-        let is_wanted = if self.is_stopping { !progress.just_deposited.is_empty() } else { always || has_news };
+        let has_own_items = !progress.just_deposited.is_empty();
+        let is_wanted = if self.is_stopping { has_own_items } else { always || has_news };
         if !is_wanted {
             return Ok(false);
         }
@@ -200,7 +201,9 @@ impl DeviceMailbox<'_> {
                 progress.refused = Some((Instant::now(), refusal.clone()));
             }
             deposited?;
-            progress.is_fetched &= keys.is_empty();
+            if !keys.is_empty() {
+                progress.is_fetched = false;
+            }
             progress.just_deposited.extend(keys);
             progress.cursor.set_deposited(colleague, stretch.end);
             has_more |= stretch.has_more;
@@ -209,7 +212,8 @@ impl DeviceMailbox<'_> {
             progress.from_mailbox.clear();
             progress.caught_up_with = Some(logs);
         }
-        Ok(has_more || !progress.just_deposited.is_empty())
+        let must_fetch_own_items = !progress.just_deposited.is_empty();
+        Ok(has_more || must_fetch_own_items)
     }
 
     async fn deposit_messages(&self, slot: &Slot, colleague: AuthorId, mut keys: Vec<Key>) -> Result<(), MailError> {
