@@ -326,7 +326,8 @@ impl Chat {
 
     /// Fails the test. The message contains the end of the log.
     pub fn fail(&self, why: &str) -> ! {
-        panic!("{}: {why}\n{:?}{}", self.launch.label(), self.launch.command(), self.log.report());
+        // The reason comes last, where a log that is cut short still has it.
+        panic!("{:?}{}\n{}: {why}", self.launch.command(), self.log.report(), self.launch.label());
     }
 
     /// Returns the end of the log, for the message of a failed assertion.

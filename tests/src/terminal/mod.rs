@@ -261,7 +261,8 @@ impl Terminal {
             Some(pty) => pty.output().report(),
             None => String::new(),
         };
-        panic!("{} on a terminal: {why}\n{:?}{report}", self.launch.label(), self.launch.command());
+        // The reason comes last, where a log that is cut short still has it.
+        panic!("{:?}{report}\n{} on a terminal: {why}", self.launch.command(), self.launch.label());
     }
 
     fn fail_wait<T>(&self, what: &str, error: WaitError) -> T {

@@ -73,7 +73,8 @@ fn chat_counts_across_periods_drops_expired_lines_and_keeps_no_draft() {
     ann.stop();
     let mut chat = sit(ann.launch().clone(), SIZE);
     enter(&chat, "/join p/team");
-    chat.wait_text("private, disappears after 1h");
+    // What arrives before a room is first shown counts as read.
+    wait_texts(&chat, &["private, disappears after 1h", &format!("hello from {}", &bob.author()[..8])]);
     enter(&chat, "/topic zqtopic");
     chat.wait_text("set the topic: zqtopic");
     enter(&chat, "zqtyped");
