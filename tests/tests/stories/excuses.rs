@@ -140,8 +140,8 @@ pub(super) const EXCUSES: &[Excuse] = &[
     },
     Excuse {
         name: "only-copy",
-        document: "docs/reference/commands.md",
-        quote: "Exit code 0 means that it is on this machine's disk.",
+        document: "docs/guide/connecting.md",
+        quote: "Nobody else has it yet. Leave DistributedChat running until a colleague is online.",
         applies: |case| {
             let Breach::Missing { post, .. } = case.breach else { return false };
             let has_left_room = !case.model.is_reader(post.writer.owner, &post.room);
@@ -152,7 +152,7 @@ pub(super) const EXCUSES: &[Excuse] = &[
     Excuse {
         name: "former-colleague",
         document: "docs/reference/devices.md",
-        quote: "with somebody who is in the team now",
+        quote: "Devices exchange this whenever two of them are connected.",
         applies: |case| {
             let Breach::Missing { post: post @ Post { room: Room::Between(people), .. }, .. } = case.breach else {
                 return false;
