@@ -29,10 +29,6 @@ pub async fn wait(node: &Client, name: &RoomName, first_peer_timeout: Duration) 
         relays = mailbox::exchange(node, name).await;
     }
     let is_mailbox_fetched = relays.iter().any(|relay| relay.is_fetched);
-    // If no member is at the relay, only those on the LAN can come, and they are found sooner.
-    let is_nobody_at_relay = is_mailbox_fetched && relays.iter().all(|relay| relay.peers == 0);
-    let first_peer_timeout =
-        if is_nobody_at_relay { first_peer_timeout.min(DISCOVERY_TIME) } else { first_peer_timeout };
 
     let mut state = SyncState::Alone;
     let mut since = Instant::now();
@@ -46,7 +42,10 @@ pub async fn wait(node: &Client, name: &RoomName, first_peer_timeout: Duration) 
             state = current;
             since = Instant::now();
         }
-        let has_timed_out = since.elapsed() >= first_peer_timeout;
+        // If no member is at the relay, only those on the LAN can come, and they are found sooner.
+        let is_lan_silent = state == SyncState::Alone && since.elapsed() >= DISCOVERY_TIME;
+        let is_nobody_left = is_mailbox_fetched && is_lan_silent && is_nobody_at_relay(node, name).await;
+        let has_timed_out = is_nobody_left || since.elapsed() >= first_peer_timeout;
         let why = match state {
             SyncState::InSync if since.elapsed() >= SETTLE_TIME => return wait_until_stored(node, name).await,
             SyncState::Alone if has_timed_out && is_mailbox_fetched => return Ok(()),
@@ -67,6 +66,10 @@ pub async fn wait(node: &Client, name: &RoomName, first_peer_timeout: Duration) 
         }
         return Err(failure(name, why));
     }
+}
+
+async fn is_nobody_at_relay(node: &Client, room: &RoomName) -> bool {
+    mailbox::of(node, room).await.iter().all(|relay| relay.peers == 0)
 }
 
 /// A node of an older release knows of no retirement.
