@@ -42,6 +42,8 @@ fn title_reaches_members_and_commands_keep_the_name() {
     wait_room(&window, "acme/Design");
 
     assert_has(&run_plain(ann.launch(), &["team", "rename", "acme/dve", "Typo"], "", 8), "there is no room acme/dve");
+    let unknown_private = run_plain(ann.launch(), &["history", "acme/deal-3fa9c1"], "", 8);
+    assert!(!unknown_private.contains("team room"), "{unknown_private}");
     let too_long = "x".repeat(65);
     for (room, title, why) in [
         ("acme/dev", " ", "1 to 64"),

@@ -4,7 +4,7 @@ use distchat_crdt::{RoomName, private::MAX_LABEL};
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use super::{GROUP_LABEL, MAX_MEMBERS, MAX_ROOMS, MAX_TEAMS, MAX_TITLE_CHARS, MAX_UNLISTED};
+use super::{GROUP_LABEL, MAX_MEMBERS, MAX_ROOMS, MAX_TEAMS, MAX_TITLE_CHARS, MAX_UNLISTED, MIN_ALIAS_DIGITS};
 
 /// Why a member does not let somebody in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error, Serialize, Deserialize)]
@@ -44,9 +44,7 @@ pub enum TeamError {
     #[error("this profile has no team {0}, and only a team's rooms have its name and a slash: `team` lists yours")]
     Unknown(String),
     /// The team has no such room.
-    #[error(
-        "there is no room {0}: `team` lists your rooms, and a member of a private one can add you; `team room {0}` creates one that the whole team can read"
-    )]
+    #[error("there is no room {0}: `team` lists your rooms, and a member of a private one can add you{how}", how = how_to_create(.0))]
     UnknownRoom(RoomName),
     /// The name is not of the form `TEAM/ROOM`.
     #[error("{0} is not a team's room: write TEAM/ROOM, such as acme/dev")]
@@ -200,4 +198,11 @@ impl TeamError {
             | Self::TooManyForRelay => "team-limit",
         }
     }
+}
+
+/// Says nothing for the local name of a private room: the command would make an open room that passes for it.
+fn how_to_create(room: &RoomName) -> String {
+    let (_, suffix) = room.as_str().rsplit_once('-').unwrap_or_default();
+    let is_local_name = suffix.len() >= MIN_ALIAS_DIGITS && suffix.chars().all(|c| c.is_ascii_hexdigit());
+    if is_local_name { String::new() } else { format!("; `team room {room}` creates one that the whole team can read") }
 }
