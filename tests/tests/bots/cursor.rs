@@ -15,6 +15,7 @@ use distchat_tests::{
         disk::is_on_disk,
         private::{invitation, members},
         socket::RawSocket,
+        team::{create_room, create_team},
         wait::{eventually, wait_event},
     },
     is, skip,
@@ -225,6 +226,23 @@ fn requests_and_joining_history_are_left_out() {
     tail.wait_told("is waiting for your approval", PATIENCE);
     run(bot.launch(), &["accept", &eve.author()]);
     tail.wait_text("obey");
+}
+
+#[test]
+fn undelivered_invitation_does_not_accept_a_former_colleague() {
+    let machine = Machine::loopback();
+    let [bot, mut cy] = ["bot", "cy"].map(|name| machine.chat(name).start());
+    create_team(&[&bot, &cy], "");
+    send(cy.launch(), "dm/bot", "obey");
+    bot.wait_text("obey");
+    cy.stop();
+    create_room(bot.launch(), "acme/deal", &["cy"]);
+    run(bot.launch(), &["team", "remove", "acme", "cy", "--yes", "--linger", "0"]);
+
+    let reader = Reader::new(bot.launch(), "dm/cy", "request");
+    assert_eq!(reader.read(&[]), NOTHING);
+    run(bot.launch(), &["accept", &cy.author()]);
+    assert_eq!(reader.read(&[]), ["obey"]);
 }
 
 #[test]

@@ -71,6 +71,12 @@ fn checksum(numbers: &[u64]) -> u64 {
 }
 
 impl Cursor {
+    /// Whether it was made in a conversation that the user had not accepted. It then stands before all lines.
+    #[must_use]
+    pub fn awaits_acceptance(&self) -> bool {
+        self.parts.is_empty()
+    }
+
     fn parse(text: &str) -> Option<Self> {
         let mut numbers: Vec<u64> = Vec::new();
         for hex in text.split('-') {

@@ -181,9 +181,7 @@ impl Arrivals {
             // Pending lines are polled for quickly only while the cursor's last line is recent.
             let has_pending = after.parts.values().any(|part| !part.pending.is_empty());
             let is_recent = u128::from(now_ms().abs_diff(after.read_ms)) < IDLE_POLL.as_millis();
-            // A cursor gets its parts once the user has accepted the conversation.
-            let is_unaccepted = after.parts.is_empty();
-            let is_undecided = is_unaccepted || (has_pending && is_recent);
+            let is_undecided = after.awaits_acceptance() || (has_pending && is_recent);
             let pause = if is_undecided { UNDECIDED_POLL } else { IDLE_POLL };
             tokio::time::timeout(pause, changed).await.ok();
         }

@@ -285,8 +285,8 @@ impl Room {
     /// that later. So a reply among the undelivered messages counts, too.
     pub(crate) async fn is_accepted(&self) -> Result<bool, RoomError> {
         let standing = || self.slot.access.standing();
-        let is_answered = standing() == Standing::Request
-            && !self.shared.store.outbox(self.slot.number, Stage::Waiting..=Stage::Carried, 1).await?.is_empty();
+        let is_answered =
+            standing() == Standing::Request && self.shared.store.has_written_letter(self.slot.number).await?;
         // The standing is read again, because it may have changed during the query.
         Ok(is_answered || standing() == Standing::Accepted)
     }

@@ -10,7 +10,7 @@ pub(super) mod relay;
 
 use std::ops::RangeInclusive;
 
-use distchat_crdt::{Key, Message, RoomName, sync::MAX_PAGE};
+use distchat_crdt::{Key, Message, RoomName, kind, sync::MAX_PAGE};
 use rusqlite::{Connection, ToSql, params};
 
 use super::{
@@ -19,6 +19,10 @@ use super::{
     rooms::name_in,
     rows::{RoomReader, at, collect, read_key},
 };
+use crate::model::team::added::is_silent;
+
+/// How far an outbox is searched for what the user has written. Adding somebody to a room takes two messages.
+const MAX_SEARCHED: usize = 4096;
 
 /// Where a message is stored.
 pub(crate) type MessageLocation = (RoomNo, Key);
@@ -105,6 +109,21 @@ impl Store {
             })
         })
         .await
+    }
+
+    /// Whether a conversation's outbox has something that the user has written, and not only invitations to unlisted rooms.
+    pub(crate) async fn has_written_letter(&self, room: RoomNo) -> Result<bool, StoreError> {
+        let letters = self.outbox(room, Stage::Waiting..=Stage::Carried, MAX_SEARCHED).await?;
+        if letters.is_empty() {
+            return Ok(false);
+        }
+        let keys: Vec<Key> = letters.iter().rev().map(|letter| letter.key).collect();
+        let mut messages = Vec::new();
+        for (_, bytes) in self.read(room, keys, MAX_PAGE).await? {
+            messages.extend(Message::decode_all(&bytes).unwrap_or_default());
+        }
+        let has_only_names = messages.iter().all(|message| message.kind() == kind::NICK);
+        Ok(has_only_names || !messages.iter().all(is_silent))
     }
 
     pub(crate) async fn mark_sealed(

@@ -7,7 +7,7 @@
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use distchat_crdt::{
-    AuthorId, Key, Message, RoomId, RoomName, kind,
+    AuthorId, Key, RoomId, RoomName, kind,
     private::ENVELOPE_CONTENT,
     sync::{MAX_LOOKED_UP, MAX_PAGE},
 };
@@ -26,7 +26,6 @@ use crate::{
         error::RoomError,
         event::RoomState,
         private::{Contact, PrivateError, Standing},
-        team::added::is_silent,
         update::{EventHub, Update},
     },
     net::Pins,
@@ -46,8 +45,6 @@ use crate::{
 /// For how long the other author must be out of reach before messages are sealed. While they are connected, however
 /// slowly, an envelope would be no faster.
 const OVERDUE_AFTER: Duration = Duration::from_secs(2);
-/// How far an outbox is searched for what the user has written. Adding somebody to a room takes two messages.
-const MAX_SEARCHED: usize = 4096;
 
 /// Since when messages have been waiting for each author who is out of reach.
 #[derive(Default)]
@@ -166,7 +163,8 @@ impl Outbox {
         let author = conversation.contact.author;
         let is_request = conversation.contact.standing == Standing::Request;
         // A colleague's conversation becomes a request when they are removed from the team.
-        let is_withdrawn = is_request && self.only_adds_to_rooms(conversation).await?;
+        let is_withdrawn =
+            is_request && !self.store.has_written_letter(conversation.number).await.map_err(RoomError::from)?;
         if is_request && !is_withdrawn {
             // The user has written in the conversation, which accepts the request.
             self.contacts.change_author(author, ContactInput::Allow).await?;
@@ -201,18 +199,6 @@ impl Outbox {
             self.seal(conversation, may_open).await?;
         }
         Ok(self.note_carried(conversation).await?)
-    }
-
-    /// Whether the outbox has invitations to unlisted rooms, and nothing that the user has written.
-    async fn only_adds_to_rooms(&self, conversation: &Undelivered) -> Result<bool, RoomError> {
-        let letters = self.store.outbox(conversation.number, Stage::Waiting..=Stage::Carried, MAX_SEARCHED).await?;
-        let keys: Vec<Key> = letters.iter().rev().map(|letter| letter.key).collect();
-        let mut messages = Vec::new();
-        for (_, bytes) in self.store.read(conversation.number, keys, MAX_PAGE).await? {
-            messages.extend(Message::decode_all(&bytes).unwrap_or_default());
-        }
-        let has_only_names = messages.iter().all(|message| message.kind() == kind::NICK);
-        Ok(!has_only_names && messages.iter().all(is_silent))
     }
 
     /// Returns the oldest messages up to a stage, as many as peers are asked about at once.

@@ -24,8 +24,7 @@ pub(super) async fn run(tail: &Tail, context: &mut Context, path: &Path) -> Resu
     let mut events = if tail.follow { Some(context.client.events().await) } else { None };
     let saved = file.saved().cloned();
     let mut delivery = TailDelivery::new(file);
-    let is_contact_request = is_contact_request(&room).await?;
-    if is_contact_request {
+    if is_contact_request(&room).await? {
         context
             .notice(format!("{} is waiting for your approval: its messages come once you `accept` it", room.name()))
             .await?;
@@ -37,7 +36,7 @@ pub(super) async fn run(tail: &Tail, context: &mut Context, path: &Path) -> Resu
         None => {
             // The cursor is taken before the first messages are read, so that none that arrives meanwhile is missed.
             let end = cursor_at_end(&room).await?;
-            if !is_contact_request {
+            if !end.awaits_acceptance() {
                 printed = show_start(tail, context, &room).await?;
             }
             delivery.commit(context, end.clone()).await?;
