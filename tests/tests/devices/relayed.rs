@@ -13,7 +13,7 @@ use distchat_tests::{
 };
 
 struct Team {
-    _relay: LocalRelay,
+    relay: LocalRelay,
     desktop: Launch,
     laptop: Launch,
     bob: Launch,
@@ -34,7 +34,7 @@ fn team() -> Team {
     }
     owner.stop();
     link(&desktop, &laptop);
-    Team { _relay: relay, desktop, laptop, bob }
+    Team { relay, desktop, laptop, bob }
 }
 
 #[track_caller]
@@ -108,4 +108,14 @@ fn forgotten_conversation_stays_forgotten() {
     fetch(&team.laptop, "acme/general");
     let contacts = run(&team.laptop, &["contacts"]);
     assert!(!contacts[0]["contacts"].to_string().contains("dm/bob"), "{contacts:?}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn linked_owner_replaces_a_relay_that_is_gone() {
+    let Team { relay, desktop, .. } = team();
+    drop(relay);
+    let new_relay = LocalRelay::start();
+    run(&desktop.clone().options(["--linger", "1"]), &["team", "via", "acme", &new_relay.address]);
+    run(&desktop, &["history", "acme/general", "--sync"]);
 }

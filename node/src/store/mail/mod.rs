@@ -122,6 +122,7 @@ impl Store {
         for (_, bytes) in self.read(room, keys, MAX_PAGE).await? {
             messages.extend(Message::decode_all(&bytes).unwrap_or_default());
         }
+        // A name goes out with an invitation, too. Alone, it precedes a line that the user is writing.
         let has_only_names = messages.iter().all(|message| message.kind() == kind::NICK);
         Ok(has_only_names || !messages.iter().all(is_silent))
     }

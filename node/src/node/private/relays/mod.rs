@@ -140,7 +140,7 @@ impl Relays {
             is_deposited = self.account.read().teams.get(team).is_some_and(teams::mail::is_deposited);
             failure = self.rosters.failure(team);
             // Whoever waits for the team's mail also waits for the direct messages from their other devices.
-            if let Some(devices) = self.devices.status(team) {
+            if let Some(devices) = self.devices.status(team, &room.address) {
                 is_fetched = devices.is_fetched;
                 failure = failure.or(devices.fetch_failure);
             }

@@ -111,7 +111,8 @@ impl DeviceMailbox<'_> {
         let after = progress.read_to;
         let response = self.network.ask_relay(self.relay, Request::Fetch { tag: self.tag, after }).await;
         let Some(Response::Page { items, last, more }) = response else { return Err(MailError::of(response)) };
-        let mut is_all_imported = progress.cursor.fetched == after;
+        let has_earlier_page_failed = progress.cursor.fetched != after;
+        let mut has_page_failed = false;
         for item in items.iter() {
             let Some((colleague, messages)) = self.open(item) else {
                 tracing::warn!("an item that no device of the user has sealed is ignored");
@@ -129,11 +130,11 @@ impl DeviceMailbox<'_> {
             progress.from_mailbox.extend(messages.iter().map(Message::key));
             if let Err(error) = self.import(colleague, &messages).await {
                 tracing::warn!(%error, "direct messages from another device wait for the next start");
-                is_all_imported = false;
+                has_page_failed = true;
             }
         }
         progress.read_to = last;
-        if is_all_imported {
+        if !has_earlier_page_failed && !has_page_failed {
             progress.cursor.fetched = last;
         }
         let has_more = more && last != after;

@@ -102,9 +102,9 @@ impl DeviceMail {
         tag
     }
 
-    /// Returns `None` if the devices have no mailbox at this team's relay.
-    pub(super) fn status(&self, team: TeamId) -> Option<DeviceMailStatus> {
-        let is_in_use = self.teams().iter().any(|(id, _)| *id == team);
+    /// Returns `None` if the devices have no mailbox for this team at this relay, as while the team only tries it.
+    pub(super) fn status(&self, team: TeamId, relay: &RelayAddress) -> Option<DeviceMailStatus> {
+        let is_in_use = self.teams().iter().any(|(id, address)| *id == team && address == relay);
         is_in_use.then(|| self.statuses.borrow().get(&team).cloned().unwrap_or_default())
     }
 
@@ -130,8 +130,9 @@ impl DeviceMail {
         let State { file, progress: by_team } = &mut *self.state.lock().await;
         let mut statuses = SortedMap::new();
         let mut has_more = false;
+        // A run is noted even without a mailbox: the user may link a device, or the team get a relay, later.
+        let deposits_since_ms = file.note_run(!self.deposits, self.started_ms).await;
         for (team, address) in self.teams() {
-            let deposits_since_ms = file.note_run(!self.deposits, self.started_ms).await;
             let Some(mailbox) = self.mailbox(team, &address, deposits_since_ms) else { continue };
             if !by_team.contains_key(&team) {
                 by_team.insert(team, Progress::from(file.get(team).await));
