@@ -3,7 +3,7 @@
 use distchat_tests::{
     Launch, Machine,
     helpers::{
-        command::{patient, run},
+        command::{has_text, patient, run},
         devices::link,
         disk::is_on_disk,
         relay::{LocalRelay, remote},
@@ -118,4 +118,15 @@ fn linked_owner_replaces_a_relay_that_is_gone() {
     let new_relay = LocalRelay::start();
     run(&desktop.clone().options(["--linger", "1"]), &["team", "via", "acme", &new_relay.address]);
     run(&desktop, &["history", "acme/general", "--sync"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn delete_means_the_latest_message_of_either_device() {
+    let team = team();
+    run(&team.desktop, &["send", "dm/bob", "keep me"]);
+    run(&team.laptop, &["send", "dm/bob", "a slip"]);
+    run(&team.desktop, &["delete", "dm/bob"]);
+    let texts = fetch(&team.bob, "dm/ann");
+    assert!(has_text(&texts, "keep me") && !has_text(&texts, "a slip"), "{texts:?}");
 }

@@ -12,11 +12,11 @@ use crate::base::room_kind::RoomKind;
 use crate::base::wording::Wording;
 use crate::execute::profile;
 use crate::execute::target::{self, DefaultTarget, LOOK_BACK};
-use crate::features::catch_up;
 use crate::features::private::via::mailbox;
 use crate::features::private::{former, secret};
 use crate::features::team::groups::Addressees;
 use crate::features::team::{hiding, mentions};
+use crate::features::{catch_up, devices};
 use crate::model::command::KEY_CHOSEN_LATER;
 use crate::model::question::{self, addressee};
 use crate::model::report::{COPIES_STAY, Report};
@@ -81,6 +81,10 @@ pub(super) async fn post(run: &mut Run, post: Post) -> Result<(), Problem> {
 pub(super) async fn change_line(run: &mut Run, post: Post, id: Option<String>) -> Result<(), Problem> {
     let node = run.node();
     let room = rooms::visit_stored(run).await?;
+    // The user's latest message may be from another device.
+    if id.is_none() && devices::has_others(&node).await {
+        run.policy().waiting.fetch_mail(&node).await;
+    }
     post_in(run, &room, post, id.as_deref()).await?;
     run.policy().waiting.linger(&node).await;
 

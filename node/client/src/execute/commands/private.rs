@@ -16,7 +16,7 @@ use crate::features::private::report::PrivateReport;
 use crate::features::private::via::report::RelayReport;
 use crate::features::private::via::{self, RelaySource, Via};
 use crate::features::private::{self, PrivateAction, invitations, roll, secret};
-use crate::features::{catch_up, team};
+use crate::features::{catch_up, devices, team};
 use crate::model::command::Command;
 use crate::model::question::{self, addressee, alert};
 use crate::model::report::Report;
@@ -336,6 +336,11 @@ async fn unblock(run: &mut Run, who: String) -> Result<(), Problem> {
     let author = private::people::contact(&node, &who).await?.author;
     let contact = node.allow(author).await?;
     run.tell(Report::Private(PrivateReport::Contact(contact))).await;
+    if devices::has_others(&node).await {
+        let text =
+            "what your other computers have of this conversation comes once one is online together with this one";
+        run.notice(text.to_owned()).await;
+    }
     Ok(())
 }
 

@@ -93,3 +93,9 @@ async fn find(node: &Client, digits: &str, kinds: &[DeviceKind]) -> Result<Optio
     let mut devices = node.devices().await?.into_iter().filter(|device| kinds.contains(&device.kind));
     Ok(devices.find_map(|device| Some((device.id.filter(is_meant)?, device.name))))
 }
+
+/// Whether the user has linked another device. A node of an older release knows of none.
+pub(crate) async fn has_others(node: &Client) -> bool {
+    let devices = node.devices().await.unwrap_or_default();
+    devices.iter().any(|device| device.kind == distchat_node::DeviceKind::Linked)
+}
