@@ -87,7 +87,7 @@
 //! * **Send direct messages:** [`Contact`], [`Standing`], [`Trust`], [`safety_code()`], [`MAX_DIRECT_BODY`]
 //! * **Manage a team:** [`Teams`], [`Team`], [`TeamMember`], [`Role`], [`TeamChange`], [`TeamError`]
 //! * **Join and follow a team:** [`OpenInvitation`], [`JoinRefusal`], [`TeamStanding`], [`TeamEvent`],
-//!   [`TeamEventKind`], [`TwinRooms`], [`PrivateTeamRoom`]
+//!   [`TeamEventKind`], [`TwinRooms`], [`PrivateTeamRoom`], [`FormerMember`]
 //! * **Link a device:** [`LinkOffer`], [`LinkCode`], [`LinkState`], [`Linked`]
 //! * **Manage devices and keys:** [`Device`], [`DeviceId`], [`DeviceKind`], [`Retirement`], [`DeviceError`]
 //! * **Use a relay:** [`RelayAddress`], [`RelayAddressError`], [`RoomRelay`], [`RelayState`], [`RelayProposal`], [`Gap`]
@@ -170,8 +170,8 @@ pub use model::search::{Found, Hit, Indexing, Query};
 pub use model::secret::Secret;
 pub use model::state::{ProfileState, StateChange, Unread};
 pub use model::team::{
-    JoinProgress, JoinRefusal, OpenInvitation, OutdatedTeam, PrivateTeamRoom, Team, TeamChange, TeamError, TeamEvent,
-    TeamEventKind, TeamMember, TeamStanding, TwinRooms,
+    FormerMember, JoinProgress, JoinRefusal, OpenInvitation, OutdatedTeam, PrivateTeamRoom, Team, TeamChange,
+    TeamError, TeamEvent, TeamEventKind, TeamMember, TeamStanding, TwinRooms,
 };
 pub use model::text::address::addressed;
 pub use model::text::bot::{BotName, BotNameError};

@@ -212,7 +212,7 @@ pub(super) fn withdraw_invitations(before: &Account, after: &mut Account) {
     after.intents = intents;
 }
 
-fn farewell(room: &SecretName, left_out: &[AuthorId], people: &People) -> String {
+pub(super) fn farewell(room: &SecretName, left_out: &[AuthorId], people: &People) -> String {
     if room.expose().is_public() {
         return "I have moved on to a private room, with those whom I have invited.".to_owned();
     }

@@ -208,6 +208,7 @@ impl Account {
                 | AccountInput::Team(..)
         );
         let mut step = Step { account: self.clone(), context, room: None, warnings: Vec::new() };
+        teams::returning::upgrade(&mut step);
         step.apply(input)?;
         intents::withdraw_invitations(self, &mut step.account);
         let mut effects = effects::between(self, &step.account, opens_rooms, step.context.now_ms);

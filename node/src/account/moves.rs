@@ -16,6 +16,7 @@ use super::{
     observed::{Observed, ObservedMessage},
     relays,
     rooms::RoomEntry,
+    teams::fresh,
 };
 use crate::model::private::Move;
 
@@ -40,7 +41,8 @@ impl MoveClaim {
 pub(crate) fn open(account: &Account, observed: &Observed) -> Vec<(Mark, Move)> {
     let pending = invitations::pending(account, observed);
     let mut all: Vec<(Mark, Move)> = Vec::new();
-    for (mark, moved) in account.rooms.current().flat_map(|room| of(account, observed, &pending, room)) {
+    let outside_teams = account.rooms.current().flat_map(|room| of(account, observed, &pending, room));
+    for (mark, moved) in outside_teams.chain(fresh::open_moves(account, observed)) {
         if all.iter().all(|(other, _)| *other != mark) {
             all.push((mark, moved));
         }
@@ -138,6 +140,7 @@ fn describe(
         is_earlier,
         kept,
         relay: new_relay,
+        fresh_room: None,
     }
 }
 

@@ -38,7 +38,7 @@ pub(crate) struct RoomEntry {
     /// `None` for a private room.
     pub(crate) partner: Option<Partner>,
     /// The successors that the user does not want to be told of. An earlier room lists its own mark here once it no
-    /// longer waits for its invitees. An unlisted room has no successors, and lists the ids of its spent invitations.
+    /// longer waits for its invitees. An unlisted room lists the ids of its spent invitations, and of what the user has dismissed there.
     pub(super) dismissed: Vec<Mark>,
     /// The invitations in this conversation that the user has declined.
     pub(super) declined: Vec<Key>,
@@ -203,14 +203,14 @@ impl RoomEntry {
         self.partner.is_none() && self.departure().is_none() && self.team.is_none()
     }
 
-    /// Whether the invitation with this id no longer lets the user into this unlisted room.
-    pub(super) fn has_spent(&self, invitation: [u8; 32]) -> bool {
-        self.dismissed.contains(&invitation)
+    /// Whether this unlisted room is done with the invitation, move, departure or return that has this id.
+    pub(crate) fn has_spent(&self, id: [u8; 32]) -> bool {
+        self.dismissed.contains(&id)
     }
 
-    pub(super) fn spend(&mut self, invitation: [u8; 32]) {
-        if !self.has_spent(invitation) {
-            self.dismissed.push(invitation);
+    pub(super) fn spend(&mut self, id: [u8; 32]) {
+        if !self.has_spent(id) {
+            self.dismissed.push(id);
         }
     }
 

@@ -42,7 +42,11 @@ pub(crate) enum Guard {
     /// A room that has a successor holds back all peers, because the removed members still know its name.
     Earlier,
     /// A team's room holds back all peers that are not inside the team. A stale peer is still inside: see [`Clearances`].
-    Team(TeamId),
+    /// In a period, `room` is the topic of its anchor.
+    Team {
+        team: TeamId,
+        room: Topic,
+    },
 }
 
 /// A peer and a guarded room that it waits for or is inside. See [`Gate::admission_cases`].
@@ -158,7 +162,7 @@ impl GateState {
     fn holds(&self, peer: &PeerId, topic: &Topic, teams: &Clearances) -> bool {
         let connected = self.peers.get(peer);
         let is_guarded = match self.rooms.get(topic) {
-            Some(Guard::Team(team)) => return !teams.is_inside(*team, *peer),
+            Some(Guard::Team { team, room }) => return !teams.is_inside(*team, *peer) || teams.is_withheld(*room),
             Some(Guard::Earlier) => true,
             Some(Guard::Public) => self.has_homes || connected.is_some_and(|access| access.info.route.is_far),
             Some(Guard::Nobody) | None => false,
@@ -310,11 +314,16 @@ impl Gate {
 
     /// Whether a peer inside a team's room has yet to confirm the team's new epoch.
     pub(super) fn is_stale(&self, peer: PeerId, topic: &Topic) -> bool {
-        matches!(self.state().rooms.get(topic), Some(Guard::Team(team)) if self.teams.is_stale(*team, peer))
+        matches!(self.state().rooms.get(topic), Some(Guard::Team { team, .. }) if self.teams.is_stale(*team, peer))
     }
 
-    pub(super) fn rooms_of(&self, team: TeamId) -> Vec<Topic> {
-        self.state().rooms.iter().filter(|(_, guard)| **guard == Guard::Team(team)).map(|(topic, _)| *topic).collect()
+    /// The open rooms that admit the peers inside a team.
+    pub(super) fn rooms_of(&self, id: TeamId) -> Vec<Topic> {
+        let admits = |guard: &Guard| match *guard {
+            Guard::Team { team, room } => team == id && !self.teams.is_withheld(room),
+            _ => false,
+        };
+        self.state().rooms.iter().filter(|(_, guard)| admits(guard)).map(|(topic, _)| *topic).collect()
     }
 
     /// Notes that a room is open. Returns the peers that have subscribed to it and need no admission. The others now wait.

@@ -10,7 +10,7 @@ use std::{
     time::SystemTime,
 };
 
-use distchat_crdt::{AuthorId, Signer};
+use distchat_crdt::{AuthorId, Signer, Zip215};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use thiserror::Error;
 use tokio::sync::{Mutex, watch};
@@ -28,6 +28,7 @@ use crate::{
         error::Unwritable,
         profile::{Profile, ProfileError},
     },
+    room::Retirements,
     util::{durable, saved, time::now_ms},
 };
 
@@ -94,8 +95,24 @@ pub(super) struct AccountFile {
     storage: Arc<Mutex<Storage>>,
     key: Arc<AuthorKey>,
     has_conversations: bool,
-    /// Shared with the gate. The teams' policies are updated here before anybody sees a change of the account.
+    access: TeamAccess,
+}
+
+/// What follows from the rosters about who gets messages. It is updated before anybody sees a change of the account.
+#[derive(Clone, Debug, Default)]
+struct TeamAccess {
+    /// Shared with the gate.
     clearances: Clearances,
+    /// Shared with the rooms, which add the retirements that are posted there.
+    retirements: Arc<Retirements>,
+}
+
+impl TeamAccess {
+    fn follow(&self, before: Option<&Account>, account: &Account) {
+        self.retirements.take_in(&account.retirements_in_rosters(before), &Zip215::new(rand::random()));
+        self.clearances.set_withheld(account.withheld_rooms());
+        self.clearances.set_policies(account.teams.policies(account.me));
+    }
 }
 
 impl AccountFile {
@@ -118,14 +135,14 @@ impl AccountFile {
             None => Account::new(key.author()),
         };
         account.devices.name = device_name(profile.name());
-        let clearances = Clearances::default();
-        clearances.set_policies(account.teams.policies(account.me));
+        let access = TeamAccess::default();
+        access.follow(None, &account);
         Ok(Self {
             account: watch::Sender::new(account.into()),
             storage: Arc::new(storage.into()),
             key,
             has_conversations,
-            clearances,
+            access,
         })
     }
 
@@ -156,7 +173,11 @@ impl AccountFile {
     }
 
     pub(super) fn clearances(&self) -> &Clearances {
-        &self.clearances
+        &self.access.clearances
+    }
+
+    pub(super) fn retirements(&self) -> &Arc<Retirements> {
+        &self.access.retirements
     }
 
     pub(super) fn keys(&self) -> Option<&dyn Keys> {
@@ -171,17 +192,18 @@ impl AccountFile {
             input,
             AccountInput::Team(_, TeamInput::Greeted(..) | TeamInput::Answered(..) | TeamInput::Mail(_))
         );
-        let AccountChange { account, room, effects } = handle(&self.read(), input, self.keys(), Some(&*self.key))?;
+        let before = self.read();
+        let AccountChange { account, room, effects } = handle(&before, input, self.keys(), Some(&*self.key))?;
         let entry = room.and_then(|room| account.rooms.get(room).cloned());
-        if account == *self.read() {
+        if account == *before {
             return Ok((entry, effects));
         }
         if is_from_team_member {
             // A removal that a peer reports is enforced even if it cannot be saved.
-            self.clearances.set_policies(account.teams.policies(account.me));
+            self.access.follow(Some(&before), &account);
         }
         let sender = self.account.clone();
-        let clearances = self.clearances.clone();
+        let access = self.access.clone();
         let writing = tokio::task::spawn_blocking(move || {
             match &*storage {
                 Storage::At(directory) => {
@@ -190,7 +212,7 @@ impl AccountFile {
                 Storage::InMemory => {}
                 Storage::Closed => return Err(AccountError::Closed),
             }
-            clearances.set_policies(account.teams.policies(account.me));
+            access.follow(Some(&before), &account);
             sender.send_replace(account.into());
             Ok(())
         });

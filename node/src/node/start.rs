@@ -51,7 +51,7 @@ use crate::{
         update::{EventHub, Subscription, Update},
     },
     net::{self, AddressBook, DEFAULT_PORT, Gate, NetConfig, NetEvent, presence::ReceivedSigns},
-    room::{ChangedRooms, Retirements, RoomContext, Wakes, presence},
+    room::{ChangedRooms, RoomContext, Wakes, presence},
     store::{self, PeriodStores, Store},
     util::{poller::Poller, saved::Saved, sorted_map::SortedMap, time::now_ms},
 };
@@ -147,7 +147,8 @@ async fn assemble(builder: Builder) -> Result<Node, StartError> {
     }
     let verifier = Arc::new(Zip215::new(rand::random()));
     // A history that cannot be read is reported when a room is opened, which also reads its retirements.
-    let retirements = Retirements::of(&store.retirements(None).await.unwrap_or_default(), &*verifier);
+    let retirements = account.retirements().clone();
+    retirements.take_in(&store.retirements(None).await.unwrap_or_default(), &*verifier);
 
     let run_dir = if config.same_machine { Some(config.run_dir.unwrap_or_else(default_run_dir)) } else { None };
     let poller = Poller::default();
@@ -201,7 +202,7 @@ async fn assemble(builder: Builder) -> Result<Node, StartError> {
         room_limit: config.room_limit,
         pins: Arc::default(),
         own_peers: Arc::default(),
-        retirements: Arc::new(retirements),
+        retirements,
         account: account.changes(),
         plan: Default::default(),
         observed: Arc::default(),

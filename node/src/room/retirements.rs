@@ -1,4 +1,4 @@
-//! The keys that are retired, in any room of this profile, and which of their messages are from before that.
+//! The keys that are retired, in any room or roster of this profile, and which of their messages are from before that.
 //!
 //! A *claim* is a message that retires its author's key, and offers a new one. A thief of the key can write one, too.
 
@@ -26,19 +26,18 @@ fn read_claim(message: &Message, verifier: &dyn Verifier) -> Option<Retired> {
     Retired::read(&message.room(), message.author(), message.body(), verifier)
 }
 
-/// The retired keys of all rooms.
+/// The retired keys of all rooms and rosters.
 #[derive(Debug, Default)]
 pub(crate) struct Retirements(RwLock<BTreeMap<AuthorId, Retirement>>);
 
 impl Retirements {
-    pub(crate) fn of(messages: &[Message], verifier: &dyn Verifier) -> Self {
-        let all = Self::default();
+    /// Records the claims among these messages, without a warning.
+    pub(crate) fn take_in(&self, messages: &[Message], verifier: &dyn Verifier) {
         for message in messages {
             if let Some(claim) = read_claim(message, verifier) {
-                all.add(message, claim.successor);
+                self.add(message, claim.successor);
             }
         }
-        all
     }
 
     /// Records a claim. Returns the author's retirement if `successor` was added to its offered keys.

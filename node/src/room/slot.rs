@@ -367,7 +367,7 @@ impl Slot {
         if self.access.is_replaced {
             Some(Guard::Earlier)
         } else if self.name.is_alias() {
-            self.access.team().map(Guard::Team)
+            self.access.team().map(|team| Guard::Team { team, room: self.access.lineage.topic })
         } else {
             Some(Guard::Public)
         }

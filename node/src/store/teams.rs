@@ -3,7 +3,10 @@
 //!
 //! If the account's file is lost, or older than the history, the copy still has every entry that the history has seen.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use distchat_crdt::{
     AuthorId, Key, RoomName, Timestamp, Topic,
@@ -22,6 +25,7 @@ use crate::model::{
     kinds::{ADDED, TITLE},
     team::{
         GROUP_LABEL, added,
+        returns::{self, Return},
         tenure::Tenure,
         titles::{self, MAX_TITLE_BYTES},
     },
@@ -40,6 +44,8 @@ pub(crate) struct UnlistedFacts {
     pub(crate) additions: Vec<Addition>,
     /// Who was added, or has written there. The roster here may not have them all yet.
     pub(crate) people: BTreeSet<AuthorId>,
+    /// Who has returned to the team, and has neither been added nor written there since. They are not among `people`.
+    pub(crate) returned: BTreeSet<AuthorId>,
     /// Whether it is a group message whose list of members has not arrived, so that `people` may lack some.
     pub(crate) lacks_members: bool,
 }
@@ -192,6 +198,8 @@ impl Store {
         let suspects = self.shared.suspects.clone();
         self.on_reader(move |conn| {
             let mut find_room = conn.prepare_cached("SELECT no FROM room WHERE name = ?")?;
+            let mut returns = returns::all(&roster);
+            returns.retain(|author, _| roster.team().members.contains_key(author));
             let mut found = Vec::new();
             for name in &full_names {
                 let number: Option<i64> = find_room.query_row([name.as_str()], |row| row.get(0)).optional()?;
@@ -206,7 +214,9 @@ impl Store {
                 let mut people: BTreeSet<AuthorId> = collect(conn, authors, [number], |row| row.get(0).map(AuthorId))?;
                 people.extend(additions.iter().flat_map(|addition| &addition.added));
                 people.extend(additions.iter().filter_map(|addition| addition.unknown));
-                found.push(UnlistedFacts { title, additions, people, lacks_members: false });
+                let returned = still_outside(&reader, &returns, &people, &additions)?;
+                people.retain(|author| !returned.contains(author));
+                found.push(UnlistedFacts { title, additions, people, returned, lacks_members: false });
             }
             Ok(found)
         })
@@ -274,6 +284,30 @@ fn last_title(
         }
     }
     Ok(last)
+}
+
+/// Returns those of a room's `people` who have neither been added nor written there since their return to the team.
+fn still_outside(
+    reader: &RoomReader<'_>,
+    returns: &BTreeMap<AuthorId, Return>,
+    people: &BTreeSet<AuthorId>,
+    additions: &[Addition],
+) -> Result<BTreeSet<AuthorId>, StoreError> {
+    let written_since = format!("SELECT 1 FROM message WHERE room = ? AND time >= ? AND {AUTHOR} = ?");
+    let mut outside = BTreeSet::new();
+    for (author, last_return) in returns.iter().filter(|(author, _)| people.contains(author)) {
+        let since = Timestamp::from_millis(last_return.invited_ms);
+        let is_added = additions.iter().any(|addition| addition.key.time >= since && addition.added.contains(author));
+        if is_added {
+            continue;
+        }
+        let parameters = params![reader.room.0, since.0.cast_signed(), author.0];
+        let has_written = reader.conn.prepare_cached(&written_since)?.exists(parameters)?;
+        if !has_written {
+            outside.insert(*author);
+        }
+    }
+    Ok(outside)
 }
 
 fn additions(reader: &RoomReader<'_>, roster: &Roster) -> Result<Vec<Addition>, StoreError> {

@@ -320,7 +320,7 @@ impl Session {
             room: self.destination.room(),
             teams: &self.teams,
             open_rooms: &open_rooms,
-            moved: self.destination.moved(),
+            alert: self.destination.moved(),
             expects_other_room: self.destination.has_failed_to_enter(),
             repeats_join: self.destination.repeats_refused_join(line),
         };

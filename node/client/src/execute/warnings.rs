@@ -3,12 +3,15 @@
 use distchat_node::{RoomName, TeamError, TeamStanding};
 
 use crate::base::hints::Hints;
+use crate::base::room_kind::RoomKind;
 use crate::base::wording::Wording;
 use crate::features::homes::held_in;
 use crate::features::homes::report::HomeReport;
+use crate::features::hooks::left_behind;
 use crate::features::private::report::PrivateReport;
 use crate::features::private::via::report::RelayReport;
 use crate::features::private::{retired_reader, via};
+use crate::features::team::departures::{self, Consequence};
 use crate::features::team::{groups, titles};
 use crate::rpc::{Client, Problem};
 
@@ -32,6 +35,12 @@ pub async fn of_alerts(node: &Client, room: &RoomName) -> Vec<String> {
         warnings.push(twins.to_string());
     }
     warnings.extend(Box::pin(groups::twin_notices(node, room)).await);
+    for consequence in Box::pin(departures::consequences(node, room)).await {
+        warnings.push(of_departure(room, &consequence));
+    }
+    if RoomKind::of(room) == RoomKind::TeamPrivate {
+        warnings.extend(Box::pin(left_behind::warnings(node, Some(room))).await);
+    }
     if room.is_alias() {
         for news in undecided_in(node, room).await {
             let (_rows, notice) = news.text(Hints::Shell);
@@ -42,6 +51,18 @@ pub async fn of_alerts(node: &Client, room: &RoomName) -> Vec<String> {
         warnings.extend(notice);
     }
     warnings
+}
+
+fn of_departure(room: &RoomName, consequence: &Consequence) -> String {
+    let facts = format!("{room}: {}: {}", consequence.summary(), consequence.details());
+    let dismiss = format!("`distchat dismiss {room}` ends this warning");
+    match consequence {
+        Consequence::Withheld => facts,
+        Consequence::Returned(person) => {
+            format!("{facts}; `distchat remove {room} {}` makes a new room, and {dismiss}", person.author.short())
+        }
+        Consequence::LacksFiles(..) => format!("{facts}; {dismiss}"),
+    }
 }
 
 /// Returns the moves and the proposed relays of a private room.

@@ -132,10 +132,13 @@ pub enum Agreed {
     Team(Box<team::TeamAction>),
     /// Replace the private room by one with these members.
     Removal(Roll),
-    /// Go to a fresh copy of a team's private room, with only these colleagues. [`private::PrivateAction::Remove`] asks for it.
-    FreshRoom {
-        with: Vec<AuthorId>,
-        title: String,
+    /// Go to a fresh copy of a team's private room. [`private::PrivateAction::Remove`] asks for it.
+    FreshRoom(FreshRoom),
+    /// Let a name stand for the key that is offered in place of a retired one, and then carry out the command.
+    NewKey {
+        name: String,
+        key: AuthorId,
+        then: Box<Command>,
     },
     /// Continue the room as a private one with this label and these members.
     Move {
@@ -145,6 +148,15 @@ pub enum Agreed {
     ForgetRoom,
     /// Delete this author's messages from the room.
     Thin(AuthorId),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct FreshRoom {
+    pub(crate) with: Vec<AuthorId>,
+    pub(crate) left_out: Vec<AuthorId>,
+    pub(crate) title: String,
+    /// Whether the user's webhooks come along.
+    pub(crate) moves_hooks: bool,
 }
 
 /// What is shown of a stored room.
@@ -229,7 +241,7 @@ impl Command {
             self,
             Self::Private(private::PrivateAction::Remove { yes: true, .. })
                 | Self::Private(private::PrivateAction::Move(Moving { yes: true, .. }))
-                | Self::Agreed(Agreed::Removal(_) | Agreed::FreshRoom { .. } | Agreed::Move { .. })
+                | Self::Agreed(Agreed::Removal(_) | Agreed::FreshRoom(_) | Agreed::Move { .. })
         )
     }
 

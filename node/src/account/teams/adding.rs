@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use distchat_crdt::{AuthorId, Key, RoomName, Topic, private::Lifetime, team::TeamId};
 
-use super::{TeamRecord, rooms, unlisted};
+use super::{TeamRecord, returning, rooms, unlisted};
 use crate::{
     account::{
         Account, DAY_MS, Step,
@@ -32,7 +32,7 @@ pub(super) fn create(
     lifetime: Option<Lifetime>,
     with: &[AuthorId],
     observed: &Observed,
-) -> Result<(), PrivateError> {
+) -> Result<SecretName, PrivateError> {
     let me = step.account.me;
     if !label.is_public() {
         return Err(PrivateError::Label);
@@ -52,10 +52,11 @@ pub(super) fn create(
         others = team_of(&step.account, &room)?.team().members.keys().copied().collect();
     }
     set_joined(step, &room)?;
+    returning::release(&mut step.account, team, room.topic);
     let mut everybody = vec![me];
     everybody.extend(&others);
-    intend_adding(step, room, everybody, others);
-    Ok(())
+    intend_adding(step, room.clone(), everybody, others);
+    Ok(room)
 }
 
 /// Adds a colleague to a room. Somebody who was added before is invited again, since they may have left.
@@ -73,6 +74,7 @@ pub(in crate::account) fn add(
         return Err(RoomError::Left(entry.alias.name()).into());
     }
     team_of(&step.account, &entry.name)?.check_member(step.account.me)?;
+    rooms::check_not_withheld(&step.account, room)?;
     open_conversation(step, &entry.name, to, observed)?;
     intend_adding(step, entry.name, vec![to], vec![to]);
     Ok(())
@@ -266,6 +268,8 @@ pub(in crate::account) fn accept_all(step: &mut Step<'_>, observed: &Observed) -
             enter(step, &invitation.content.room)?;
         }
     }
+    returning::release_invited(&mut step.account, observed);
+    rooms::follow_relays(&mut step.account);
     Ok(())
 }
 

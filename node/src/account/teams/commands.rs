@@ -5,13 +5,13 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use distchat_crdt::{
-    AuthorId, RoomName,
+    AuthorId, RoomName, Topic,
     private::Lifetime,
     relay::RelayAddress,
     team::{self, Action, Invitation, MailboxKey, Role, Roster, TeamId, Tip},
 };
 
-use super::{Founding, RemovalNotice, TeamRecord, adding, invitations, rooms};
+use super::{Founding, RemovalNotice, TeamRecord, adding, fresh, invitations, replacing, rooms};
 use crate::{
     account::{Step, observed::Observed},
     model::{
@@ -40,6 +40,19 @@ pub(crate) enum TeamCommand {
         with: Vec<AuthorId>,
         observed: Arc<Observed>,
     },
+    /// Creates an unlisted room like `old` for the user and `with`, and says in `old` who is left out.
+    Fresh {
+        old: Topic,
+        with: Vec<AuthorId>,
+        left_out: Vec<AuthorId>,
+        observed: Arc<Observed>,
+    },
+    /// Dismisses the moves in an unlisted room, and that these people have left the team or returned.
+    Dismiss {
+        room: Topic,
+        former: Vec<AuthorId>,
+        observed: Arc<Observed>,
+    },
     /// Makes sure that all members of a group message have an invitation.
     Regroup {
         group: RoomName,
@@ -52,6 +65,12 @@ pub(crate) enum TeamCommand {
         invitation: Invitation,
         to: Option<AuthorId>,
         observed: Arc<Observed>,
+    },
+    /// An admin puts a member's new key in the place of the old one.
+    Replace {
+        old: AuthorId,
+        new: AuthorId,
+        tips: Vec<Tip>,
     },
     /// The user gives up their key. The owner lets the new one in, and hands over to it.
     Retire {
@@ -93,8 +112,16 @@ pub(super) fn run(step: &mut Step<'_>, id: TeamId, command: TeamCommand) -> Resu
         TeamCommand::Change(change, tips) => apply_change(step, id, &change, tips),
         TeamCommand::Room { label, lifetime, from } => rooms::create(step, id, &label, lifetime, from.as_ref()),
         TeamCommand::Unlisted { label, lifetime, with, observed } => {
-            adding::create(step, id, &label, lifetime, &with, &observed)
+            adding::create(step, id, &label, lifetime, &with, &observed).map(drop)
         }
+        TeamCommand::Fresh { old, with, left_out, observed } => {
+            fresh::create(step, id, old, &with, left_out, &observed)
+        }
+        TeamCommand::Dismiss { room, former, observed } => {
+            fresh::dismiss(&mut step.account, id, room, &former, &observed);
+            Ok(())
+        }
+        TeamCommand::Replace { old, new, tips } => replacing::replace(step, id, old, new, tips),
         TeamCommand::Regroup { group, members, absent, observed } => {
             adding::repeat_invitations(step, &group, members, &absent, &observed)
         }
@@ -119,7 +146,12 @@ fn leave(step: &mut Step<'_>, id: TeamId, tips: Vec<Tip>) -> Result<(), PrivateE
     apply_change(step, id, &TeamChange::Leave, tips)
 }
 
-fn apply_change(step: &mut Step<'_>, id: TeamId, change: &TeamChange, tips: Vec<Tip>) -> Result<(), PrivateError> {
+pub(super) fn apply_change(
+    step: &mut Step<'_>,
+    id: TeamId,
+    change: &TeamChange,
+    tips: Vec<Tip>,
+) -> Result<(), PrivateError> {
     if let TeamChange::Archive(room, _) = change
         && let Some(entry) = step.account.rooms.find(room)
         && step.account.is_unlisted(entry.topic())
@@ -142,10 +174,7 @@ fn retire(step: &mut Step<'_>, id: TeamId, heir: AuthorId, nick: String, tips: V
     let role = record.check_member(step.account.me)?;
     if role == Role::Owner {
         if record.team().role(heir).is_none() {
-            let secret = step.random();
-            let invitation = invitations::new(step.account.teams.get_or_add(id), secret);
-            append(step, id, &Action::Invite { key: invitation.key(), to: Some(heir) })?;
-            append(step, id, &Action::Join(invitation.claim(heir, nick)))?;
+            replacing::let_in(step, id, heir, nick)?;
         }
         append(step, id, &Action::HandOver(heir))?;
     }
@@ -208,6 +237,7 @@ fn action_of(
 /// relay's token is replaced: without the new token, they cannot fetch the roster that contains it.
 fn set_relay(step: &mut Step<'_>, id: TeamId, relay: Option<RelayAddress>) -> Result<(), PrivateError> {
     let record = step.account.teams.get_or_add(id);
+    let is_new_key = record.is_inherited(step.account.me);
     match action_of(record, step.account.me, &TeamChange::Relay(relay.clone()), None, Vec::new()) {
         Ok(Some(action)) => {
             record.mail.leave_for(relay.as_ref(), step.context.now_ms);
@@ -217,6 +247,7 @@ fn set_relay(step: &mut Step<'_>, id: TeamId, relay: Option<RelayAddress>) -> Re
         // The user cannot change the roster, so the address holds only on this device.
         Err(PrivateError::Team(TeamError::NeedsAdmin | TeamError::Behind(_) | TeamError::Waiting(_)))
             if relay.is_some() => {}
+        Err(PrivateError::Team(TeamError::Outside(_))) if is_new_key && relay.is_some() => {}
         Err(error) => return Err(error),
     }
     step.account.teams.get_or_add(id).mail.relay = relay;

@@ -15,7 +15,7 @@ use distchat_crdt::{
 };
 use serde::{Deserialize, Serialize};
 
-use super::{TeamRecord, claims, commands, greetings, rooms};
+use super::{TeamRecord, claims, commands, greetings};
 use crate::{
     account::{DAY_MS, Step, planted::Bug},
     model::{
@@ -53,6 +53,11 @@ impl Mail {
             self.relay = relay.clone();
             self.followed = relay.clone();
         }
+    }
+
+    pub(super) fn inherit(&mut self, old: &Self) {
+        self.relay.clone_from(&old.relay);
+        self.followed.clone_from(&old.followed);
     }
 
     /// Remembers the present relay as the former one. If the new one has the same key, none is remembered: a node has
@@ -104,7 +109,7 @@ pub(crate) enum MailInput {
 
 pub(super) fn handle(step: &mut Step<'_>, id: TeamId, input: MailInput) -> Result<(), PrivateError> {
     let now_ms = step.context.now_ms;
-    let TeamRecord { mail, roster, claim, claims, is_joining, .. } = step.account.teams.get_or_add(id);
+    let TeamRecord { mail, roster, claim, claims, .. } = step.account.teams.get_or_add(id);
     match input {
         MailInput::Fetched { mailbox, position, parcels } => {
             let (known_mailbox, _) = mail.cursor;
@@ -113,13 +118,8 @@ pub(super) fn handle(step: &mut Step<'_>, id: TeamId, input: MailInput) -> Resul
                 claims.forget_deposit();
             }
             mail.cursor = (mailbox, position);
-            let was_joining = *is_joining;
             for (from, parcel) in parcels {
                 take_parcel(step, id, from, parcel);
-            }
-            if was_joining {
-                // Somebody who returns has the rooms already, and may use them before the next review.
-                rooms::follow_relays(&mut step.account);
             }
         }
         MailInput::Deposited(heads) => mail.deposited = (heads, now_ms),
@@ -169,11 +169,12 @@ fn take_parcel(step: &mut Step<'_>, id: TeamId, from: AuthorId, parcel: Greeting
     }
 }
 
-/// The relay that the user needs now. Somebody who has left stays only to say so.
+/// The relay that the user needs now. Somebody who has left stays only to say so, and a new key waits there to be let in.
 pub(crate) fn relay(record: &TeamRecord, me: AuthorId) -> Option<&RelayAddress> {
     let relay = record.mail.relay.as_ref()?;
     let is_needed = match record.standing(me) {
         TeamStanding::Member | TeamStanding::Joining | TeamStanding::Behind => true,
+        TeamStanding::Left if record.is_inherited(me) => true,
         // With a `notice`, the leave is not in the roster here, so depositing that would tell nobody.
         TeamStanding::Left => record.notice.is_none() && !is_deposited(record),
         TeamStanding::Removed | TeamStanding::Refused(_) => false,
@@ -188,7 +189,8 @@ pub(crate) fn is_deposited(record: &TeamRecord) -> bool {
 
 /// Whether this node should deposit the roster now.
 pub(crate) fn is_due(record: &TeamRecord, me: AuthorId, now_ms: u64) -> bool {
-    let may_deposit = matches!(record.standing(me), TeamStanding::Member | TeamStanding::Left);
+    let is_or_was_member = matches!(record.standing(me), TeamStanding::Member | TeamStanding::Left);
+    let may_deposit = is_or_was_member && !record.is_inherited(me);
     let (_, deposited_ms) = record.mail.deposited;
     let needs_renewal = now_ms.abs_diff(deposited_ms) > RENEWAL_MS;
     may_deposit && (!is_deposited(record) || needs_renewal)

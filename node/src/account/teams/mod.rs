@@ -11,11 +11,14 @@ pub(crate) mod adding;
 pub(crate) mod claims;
 pub(crate) mod colleagues;
 pub(crate) mod commands;
+pub(super) mod fresh;
 pub(crate) mod greetings;
 pub(crate) mod invitations;
 pub(crate) mod mail;
+mod replacing;
 pub(crate) mod report;
 pub(crate) mod retiring;
+pub(super) mod returning;
 pub(crate) mod rooms;
 pub(crate) mod unlisted;
 
@@ -70,6 +73,12 @@ pub(crate) struct TeamRecord {
     pub(crate) mail: Mail,
     #[serde(default)]
     claims: Claims,
+    /// False in the account of an earlier release, until [`returning::upgrade`].
+    #[serde(default)]
+    withholds_rooms: bool,
+    /// The messages by which the user's earlier keys are retired, until the roster has them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    unpublished_retirements: Vec<Vec<u8>>,
 }
 
 /// A member's word that the user is out, which the roster here cannot show: the removed get no further entries.
@@ -121,6 +130,8 @@ impl TeamRecord {
             forgotten: BTreeSet::new(),
             mail: Mail::default(),
             claims: Claims::default(),
+            withholds_rooms: true,
+            unpublished_retirements: Vec::new(),
         }
     }
 
@@ -190,7 +201,7 @@ impl TeamRecord {
     }
 
     /// Whether the roster has never had the user, who has it from their retired key.
-    fn is_inherited(&self, me: AuthorId) -> bool {
+    pub(crate) fn is_inherited(&self, me: AuthorId) -> bool {
         let has_ever_joined = self.team().members.contains_key(&me) || self.team().former.contains_key(&me);
         self.has_roster() && self.notice.is_none() && !self.is_joining && !has_ever_joined
     }
@@ -335,11 +346,13 @@ impl Teams {
         (2..=MAX_ALIAS_NUMBER).map(|number| format!("{label}-{number}")).find(|alias| !self.is_taken(alias))
     }
 
-    /// Takes over the teams of the key that the user has given up.
+    /// Takes over the teams of the key that the user has given up, with the relays at which the new key will hear of its join.
     pub(super) fn inherit(&mut self, old: &Self, me: AuthorId) {
         for team in old.iter().filter(|team| team.has_roster()) {
             let record = self.add(team.id(), &team.alias);
             record.awaited.extend(team.awaited.clone());
+            record.unpublished_retirements.clone_from(&team.unpublished_retirements);
+            record.mail.inherit(&team.mail);
             record.merge(team.roster.entries().cloned().collect(), me);
         }
     }
@@ -363,6 +376,8 @@ pub(crate) enum TeamInput {
     Recover(Vec<Entry>),
     /// A member has retired their key by this message.
     Retired(Message, Vec<team::Tip>),
+    /// The user's previous key has signed its retirement for this team.
+    Succeeded(Message),
     /// The user gives up an invitation.
     Abandon,
 }
@@ -418,7 +433,11 @@ pub(super) fn handle(step: &mut Step<'_>, id: TeamId, input: TeamInput) -> Resul
         }
         TeamInput::Recover(entries) => record.merge(entries, me),
         TeamInput::Retired(message, tips) => commands::append(step, id, &Action::Retire(message, tips))?,
+        TeamInput::Succeeded(retirement) => record.unpublished_retirements.push(retirement.bytes().to_vec()),
         TeamInput::Abandon => invitations::abandon(&mut step.account, id),
     }
+    replacing::publish_retirements(step, id);
+    // This cannot wait for the next review: the mail of the rooms is exchanged right after the roster's.
+    rooms::follow_relays(&mut step.account);
     Ok(())
 }

@@ -153,7 +153,18 @@ impl Report<'_> {
         log
     }
 
+    /// Whether an entry retires a key that was out already.
+    fn is_late_retirement(&self, entry: &Entry) -> bool {
+        let Action::Retire(retirement, _) = entry.action() else { return false };
+        let mut exclusions =
+            self.record.team().log.iter().filter(|other| other.excludes() == Some(retirement.author()));
+        exclusions.any(|other| self.record.roster.precedes(&other.id(), &entry.id()))
+    }
+
     fn event(&self, entry: &Entry) -> Option<TeamEvent> {
+        if self.is_late_retirement(entry) {
+            return None;
+        }
         let role = |who: &AuthorId, role| TeamEventKind::Role(self.person(*who), role);
         let by = match entry.action() {
             Action::Join(claim) => claim.member,

@@ -92,6 +92,8 @@ pub struct Invitation {
 }
 
 /// A successor that another member has made of a private room. All of this is as that member says.
+///
+/// In a team, it is a fresh room, and may be the user's own.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Move {
@@ -112,6 +114,9 @@ pub struct Move {
     /// The host and port of the relay that the invitation names, unless `room` has that already.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub relay: Option<String>,
+    /// In a team: the new room, if the user was added to it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fresh_room: Option<RoomName>,
 }
 
 /// Why a member is not invited to a successor: see [`crate::Node::candidates`].

@@ -3,6 +3,7 @@
 pub(crate) mod added;
 mod error;
 pub(crate) mod greeting;
+pub(crate) mod returns;
 pub(crate) mod tenure;
 pub(crate) mod titles;
 
@@ -98,8 +99,24 @@ pub struct PrivateTeamRoom {
     pub lifetime: Option<Lifetime>,
     /// The user, and the team's members who were added or have written there, by name.
     pub members: Vec<Person>,
-    /// Those who were in it, and are no longer in the team.
+    /// Those who were in it until they left the team. Whoever returns to the team stays here until they are added again.
     pub former: Vec<Person>,
+    /// Those of `former` whose departure or return the user has not [dismissed](crate::Node::dismiss_moves).
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub undismissed: Vec<FormerMember>,
+    /// Whether the user gets nothing new of it, because they have left the team and returned since they were added.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_withheld: bool,
+}
+
+/// Somebody who was in a team's private room until they left the team.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct FormerMember {
+    /// Who they are.
+    pub person: Person,
+    /// Whether they are in the team again.
+    pub has_returned: bool,
 }
 
 /// Whether the user is in a team. Its rooms are online only while the user is a member.

@@ -11,7 +11,7 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use distchat_crdt::{
-    AuthorId,
+    AuthorId, Topic,
     team::{Epoch, TeamId},
 };
 use libp2p::PeerId;
@@ -37,6 +37,8 @@ pub(crate) struct Clearances(watch::Sender<ClearanceTable>);
 #[derive(Debug, Default)]
 struct ClearanceTable {
     policies: SortedMap<TeamId, AdmissionPolicy>,
+    /// The rooms that admit nobody, although the user is in their teams.
+    withheld: BTreeSet<Topic>,
     /// When each peer connected. What it confirmed on an earlier connection does not count.
     connected_since: SortedMap<PeerId, Instant>,
     inside: SortedMap<(TeamId, PeerId), (AuthorId, Epoch)>,
@@ -85,10 +87,27 @@ impl Clearances {
         });
     }
 
+    pub(crate) fn set_withheld(&self, rooms: BTreeSet<Topic>) {
+        self.0.send_if_modified(|table| {
+            table.withheld = rooms;
+            // Nobody waits for this.
+            false
+        });
+    }
+
+    pub(in crate::net) fn is_withheld(&self, room: Topic) -> bool {
+        self.0.borrow().withheld.contains(&room)
+    }
+
+    /// Each peer with each team that it is inside.
+    pub(crate) fn all_inside(&self) -> Vec<(TeamId, PeerId)> {
+        self.0.borrow().inside.keys().copied().collect()
+    }
+
     /// Notes that a peer has confirmed an epoch. Returns true only if the peer is inside now, and was not before.
     pub(crate) fn confirm(&self, team: TeamId, peer: PeerId, author: AuthorId, epoch: Epoch) -> bool {
         let mut is_new = false;
-        self.0.send_if_modified(|ClearanceTable { policies, connected_since, inside, stale }| {
+        self.0.send_if_modified(|ClearanceTable { policies, connected_since, inside, stale, .. }| {
             let is_admitted = connected_since.contains_key(&peer)
                 && policies.get(&team).is_some_and(|policy| policy.admits(author, epoch));
             if !is_admitted {

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use distchat_crdt::{Key, Message, RoomId, RoomName, Signer, Timestamp, device::Retired, kind};
+use distchat_crdt::{Draft, Key, Message, RoomId, RoomName, Signer, Timestamp, device::Retired, kind};
 
 use crate::{
-    account::{AccountInput, marks},
+    account::{AccountInput, marks, teams::TeamInput},
     model::{
         devices::DeviceError,
         error::RoomError,
@@ -13,6 +13,7 @@ use crate::{
     },
     node::Node,
     room::{MAX_CARRY_PAGE, Room},
+    util::time::now_ms,
 };
 
 // These are methods of `Node`, and not of one of its parts, because a retirement uses nearly every part of two nodes.
@@ -27,6 +28,7 @@ impl Node {
         }
         new.inherit_from(self).await?;
         let rooms = self.announce_retirement(&*new.inner.shared.signer, until).await?;
+        self.sign_for_teams(new).await?;
         // The retirements in conversations are sealed before the rooms are copied, so the new profile carries their
         // envelopes, too.
         self.hand_over().await?;
@@ -52,6 +54,22 @@ impl Node {
         Ok(())
     }
 
+    /// Gives the new profile a retirement for each roster. Its room is the team's id, so it gives no room away.
+    async fn sign_for_teams(&self, new: &Self) -> Result<(), PrivateError> {
+        let old_key = self.author();
+        let account = new.inner.account.read();
+        for record in account.teams.iter() {
+            let room = RoomId(record.id().0);
+            let body = Retired::body(&room, old_key, &*new.inner.shared.signer, &[]);
+            let time = Timestamp::end_of_millis(now_ms());
+            let draft = Draft { room, seq: 0, time, prev: None, seen: Vec::new(), kind: kind::RETIRED, body };
+            let retirement = draft.sign(&*self.inner.shared.signer).map_err(|_| RoomError::Clock)?;
+            let input = AccountInput::Team(record.id(), TeamInput::Succeeded(retirement));
+            new.inner.driver.committer.commit(input).await?;
+        }
+        Ok(())
+    }
+
     /// Returns the rooms and accepted conversations that have a message, and all joined private and team rooms. The
     /// latter count even if they are empty, since this profile may be an early backup.
     async fn rooms_to_tell(&self) -> Result<BTreeSet<RoomName>, RoomError> {
@@ -69,6 +87,10 @@ impl Node {
             if entry.partner.is_none() && entry.is_joined() && entry.departure().is_none() {
                 names.insert(entry.alias.name());
             }
+        }
+        // The new key does not get these.
+        for entry in account.withheld_rooms().into_iter().filter_map(|room| account.rooms.get(room)) {
+            names.remove(&entry.alias.name());
         }
         Ok(names)
     }

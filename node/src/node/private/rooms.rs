@@ -351,6 +351,7 @@ impl Node {
 
     /// The successors that others have made of this profile's private rooms, and that were neither joined nor dismissed.
     /// Own ones count if they are from another device, or from after a backup. Those of one room are sorted by age.
+    /// In a team's private room, every move counts until it is dismissed, or the room is left.
     ///
     /// # Errors
     /// If the history cannot be read or the node has shut down.
@@ -360,12 +361,17 @@ impl Node {
     }
 
     /// Dismisses the present [moves](Node::moves) of a private room. Their invitations can still be accepted. For an earlier room,
-    /// stops waiting for those who have [not followed](Succession::awaited).
+    /// stops waiting for those who have [not followed](Succession::awaited). In a team's private room, also dismisses
+    /// its [former members](crate::PrivateTeamRoom::undismissed).
     ///
     /// # Errors
     /// If the room is not private, or the decision cannot be saved.
     pub async fn dismiss_moves(&self, room: &RoomName) -> Result<(), PrivateError> {
-        let room = self.inner.account.read().private_room(room)?.topic();
+        let account = self.inner.account.read();
+        if account.rooms.find(room).is_some_and(|entry| account.is_unlisted(entry.topic())) {
+            return self.teams().dismiss(room).await;
+        }
+        let room = account.private_room(room)?.topic();
         let observed = self.inner.observer.relevant().await?;
         self.inner.driver.upkeep.carry_out(AccountInput::Dismiss(room, observed)).await.map(drop)
     }

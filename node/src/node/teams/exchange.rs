@@ -23,7 +23,7 @@ use tokio::{
 use super::links::{GreetingStatus, LinkId, Links, Version};
 use crate::{
     account::{
-        AccountInput,
+        Account, AccountInput,
         teams::{TeamInput, TeamRecord, greetings},
     },
     model::team::greeting::Greeting,
@@ -115,9 +115,14 @@ impl Exchange {
         let mut admitting = FuturesUnordered::new();
         // If this task has crashed before, the greetings that it had begun will never finish.
         self.links.clear();
+        let mut last_account = self.account.read();
         loop {
             let sessions = clearances.connected_since();
             let account = self.account.read();
+            let previous_account = std::mem::replace(&mut last_account, account.clone());
+            if !Arc::ptr_eq(&previous_account, &account) {
+                self.admit_to_released_rooms(&previous_account, &account).await;
+            }
             // A peer has a session as soon as it is connected, and is ready once the network lists it.
             let mut ready_sessions = SortedMap::new();
             for (peer, _) in peers.borrow_and_update().iter() {
@@ -155,6 +160,16 @@ impl Exchange {
                 && let Some(session) = ready_sessions.get(&confirmed.peer)
             {
                 admitting.push(self.admit(*session, confirmed));
+            }
+        }
+    }
+
+    /// Lets the peers that are inside their teams into the rooms that are no longer withheld.
+    async fn admit_to_released_rooms(&self, before: &Account, after: &Account) {
+        let is_any_released = !before.withheld_rooms().is_subset(&after.withheld_rooms());
+        if is_any_released {
+            for (team, peer) in self.account.clearances().all_inside() {
+                self.network.let_in(peer, team).await;
             }
         }
     }

@@ -43,7 +43,7 @@ use crate::{
         kinds::TITLE,
         private::{Person, PrivateError},
         secret::Secret,
-        team::{OutdatedTeam, Team, TeamChange, TeamError, TeamEvent, TwinRooms},
+        team::{OutdatedTeam, PrivateTeamRoom, Team, TeamChange, TeamError, TeamEvent, TwinRooms},
     },
     node::{
         Node,
@@ -308,6 +308,34 @@ impl Teams {
         Box::pin(self.private_rooms.create(room, lifetime, with)).await
     }
 
+    /// Creates an empty private room like `old`, for the user and the members `with`. The members of `old` get a
+    /// [move](Node::moves) that names who is `left_out`. These can still read `old`, which stays as it is.
+    ///
+    /// # Errors
+    /// As for [`Teams::create_private_room`], and if `old` is no private room of a team.
+    pub async fn create_fresh_room(
+        &self,
+        old: &RoomName,
+        with: &[AuthorId],
+        left_out: &[AuthorId],
+    ) -> Result<Room, PrivateError> {
+        Box::pin(self.private_rooms.create_fresh(old, with, left_out)).await
+    }
+
+    /// One of the [`Team::private_rooms`], with names that may be half a minute old. Only for the program, which asks too
+    /// often to afford [`Teams::get`].
+    ///
+    /// # Errors
+    /// If there is no such room, or the history cannot be read.
+    #[doc(hidden)]
+    pub async fn private_room(&self, room: &RoomName) -> Result<PrivateTeamRoom, PrivateError> {
+        Box::pin(self.private_rooms.describe(room)).await
+    }
+
+    pub(in crate::node) async fn dismiss(&self, room: &RoomName) -> Result<(), PrivateError> {
+        Box::pin(self.private_rooms.dismiss(room)).await
+    }
+
     /// Opens the oldest group message of the user with exactly these people. If there is none, creates one in a team
     /// that has them all, and prefers a team with a relay. A member who is online but has lost it, as by a restore, is
     /// invited again, which takes 5 to 10 s.
@@ -457,6 +485,26 @@ impl Teams {
         Ok(())
     }
 
+    /// Removes a lost key, unless it is out already, and makes `new` an ordinary member under its name. The new key needs
+    /// no invitation: its node gets the team from a member or the relay. Nobody's name for the old key moves to it.
+    ///
+    /// # Errors
+    /// If the user may not remove `old`, that has never been a member, or `new` is retired or no valid key.
+    pub async fn replace_key(&self, team: &str, old: AuthorId, new: AuthorId) -> Result<(), PrivateError> {
+        let record = self.record(team)?;
+        if self.shared.retirements.has(&new) {
+            return Err(PrivateError::Retired(new));
+        }
+        let is_valid = self.account.key().conversation(new).is_some();
+        if !is_valid {
+            return Err(PrivateError::Key(new));
+        }
+        let departing: Vec<AuthorId> = report::came_with(&record, old).chain([old]).collect();
+        let tips = self.tips.read(&record, &departing, Timestamp::MAX).await?;
+        self.commander.command(&record, TeamCommand::Replace { old, new, tips }).await?;
+        Ok(())
+    }
+
     /// Returns the teams in which [`Teams::retire`] may undo what the user has done as an admin on another device, or after a
     /// backup. A linked or restored profile first waits up to `patience` to hear from two members or the relay.
     ///
@@ -467,7 +515,7 @@ impl Teams {
     }
 
     /// Takes a key that [`Node::retire`] has given up out of its teams. The owner hands over to the key of `new` first; any other
-    /// new key needs an invitation. `new` gets what it needs to tell the members.
+    /// new key needs an admin's [`Teams::replace_key`], or an invitation. `new` gets what it needs to tell the members.
     ///
     /// Ask [`Teams::outdated`] before: what the key has done on another device and is not known here is undone.
     ///
@@ -503,8 +551,13 @@ impl Teams {
         let links = &self.links;
         let rosters = self.relays.rosters();
         let is_outside = record.role(account.me).is_none();
-        // A user who is out stops fetching from the relay, so only their deposit counts.
-        let is_at_relay = mail::is_deposited(record) && (rosters.is_fetched(record.id()) || is_outside);
+        let is_fetched = rosters.is_fetched(record.id());
+        // A new key only fetches from the relay, and anybody else who is out only deposits.
+        let is_at_relay = if record.is_inherited(account.me) {
+            is_fetched
+        } else {
+            mail::is_deposited(record) && (is_fetched || is_outside)
+        };
         // A member's copy is enough only while no relay is within reach.
         let is_at_member = links.is_delivered(record) && !rosters.is_expected(record);
         let has_rooms = record.team().rooms.iter().all(|room| account.rooms.get(room.topic).is_some());

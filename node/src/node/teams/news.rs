@@ -133,7 +133,7 @@ impl News {
         }
     }
 
-    /// Returns a warning for each former member who is back in the team, and so in unlisted rooms of the user.
+    /// Returns a warning for each former member who is back in the team, and was in unlisted rooms of the user.
     async fn return_warnings(&self, before: &TeamRecord, report: &Report<'_>) -> Result<Vec<String>, RoomError> {
         // The removal may have come together with the return, so `before` need not have them as former.
         let mut joins = report.log(Some(before));
@@ -149,14 +149,14 @@ impl News {
         let titles = self.titles.read(report.record).await?.titles_with(&rooms);
         let mut warnings = Vec::new();
         for author in returned {
-            let theirs = rooms.iter().filter(|room| room.people.contains(&author));
+            let theirs = rooms.iter().filter(|room| room.returned.contains(&author));
             let named: Vec<String> = theirs.filter_map(|room| titles.get(&room.described.room)).cloned().collect();
             if !named.is_empty() {
                 let who = report.person(author).nick_or_digits();
                 let list = named.join("; ");
                 warnings.push(format!(
-                    "{who} is back in the team, and can read these private rooms and group messages again, with all \
-                     that was written meanwhile: {list}"
+                    "{who} is back in the team, and stays out of these private rooms and group messages, unless their \
+                     computer has release 0.7: {list}"
                 ));
             }
         }
@@ -206,7 +206,7 @@ impl News {
         let Some(before) = before else { return Ok(()) };
         let had_joined = before.team().nicks.contains_key(&me);
         if !had_joined {
-            let has_waited = claims::progress(before, me, now_ms()).is_some();
+            let has_waited = claims::progress(before, me, now_ms()).is_some() || before.is_inherited(me);
             if has_waited {
                 self.report_own_join(team).await?;
             }

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use distchat_crdt::{AuthorId, RoomName, private::Lifetime, sync::SyncState, team::TeamId};
+use distchat_crdt::{AuthorId, RoomName, Topic, private::Lifetime, sync::SyncState, team::TeamId};
 use tokio::sync::Mutex;
 
 use super::{commander::Commander, reach::Reach, unlisted};
@@ -75,6 +75,50 @@ impl PrivateTeamRooms {
             self.periods.check_limit()?;
         }
         Box::pin(self.create_unlisted(&record, room.label(), lifetime, with)).await
+    }
+
+    pub(super) async fn create_fresh(
+        &self,
+        old: &RoomName,
+        with: &[AuthorId],
+        left_out: &[AuthorId],
+    ) -> Result<Room, PrivateError> {
+        let (record, topic) = self.find(old)?;
+        if self.account.read().rooms.full_name(old).lifetime().is_some() {
+            self.periods.check_limit()?;
+        }
+        let observed = self.observe_before_creating(&record).await?;
+        let command = TeamCommand::Fresh { old: topic, with: with.to_vec(), left_out: left_out.to_vec(), observed };
+        let entry = self.commander.command(&record, command).await?;
+        self.commander.open(entry).await
+    }
+
+    pub(super) async fn describe(&self, room: &RoomName) -> Result<PrivateTeamRoom, PrivateError> {
+        let (record, topic) = self.find(room)?;
+        let observed = self.observer.recent().await?;
+        let account = self.account.read();
+        let report = Report { account: &account, record: &record, people: &observed.people, now_ms: now_ms() };
+        let entries = account.rooms.get(topic).into_iter().collect();
+        let mut rooms = unlisted::describe(&self.shared.store, &report, entries).await.map_err(RoomError::from)?;
+        let found = rooms.pop().ok_or_else(|| TeamError::UnknownRoom(room.clone()))?;
+        Ok(found.described)
+    }
+
+    pub(super) async fn dismiss(&self, room: &RoomName) -> Result<(), PrivateError> {
+        let (record, topic) = self.find(room)?;
+        let described = self.describe(room).await?;
+        let former = described.former.iter().map(|person| person.author).collect();
+        let observed = self.observer.relevant().await?;
+        self.commander.command(&record, TeamCommand::Dismiss { room: topic, former, observed }).await?;
+        Ok(())
+    }
+
+    /// Returns the team and the topic of an unlisted room.
+    fn find(&self, room: &RoomName) -> Result<(TeamRecord, Topic), TeamError> {
+        let account = self.account.read();
+        let entry = account.rooms.find(room).filter(|entry| account.is_unlisted(entry.topic()));
+        let found = entry.and_then(|entry| Some((account.teams.get(entry.team?)?.clone(), entry.topic())));
+        found.ok_or_else(|| TeamError::UnknownRoom(account.rooms.shown(room)))
     }
 
     pub(super) async fn group(&self, with: &[AuthorId]) -> Result<Room, PrivateError> {
@@ -185,8 +229,11 @@ impl PrivateTeamRooms {
         everybody: &BTreeSet<AuthorId>,
     ) -> Result<Option<PrivateTeamRoom>, PrivateError> {
         let rooms = Box::pin(unlisted::read_groups(&self.shared.store, report)).await.map_err(RoomError::from)?;
-        for room in rooms.into_iter().filter(|room| !room.lacks_members) {
-            // A former member reads along again if they return to the team. A retired key never returns.
+        for room in rooms {
+            if room.lacks_members || room.described.is_withheld || !room.returned.is_empty() {
+                continue;
+            }
+            // A former member may read along again if they return to the team. A retired key never returns.
             let has_other_reader = room.people.difference(everybody).any(|author| !self.shared.retirements.has(author));
             if room.people.is_superset(everybody) && !has_other_reader {
                 return Ok(Some(room.described));
@@ -203,14 +250,18 @@ impl PrivateTeamRooms {
         with: &[AuthorId],
     ) -> Result<Room, PrivateError> {
         let label = RoomName::parse(label).map_err(|_| PrivateError::Label)?;
+        let observed = self.observe_before_creating(record).await?;
+        let command = TeamCommand::Unlisted { label, lifetime, with: with.to_vec(), observed };
+        let entry = self.commander.command(record, command).await?;
+        self.commander.open(entry).await
+    }
+
+    async fn observe_before_creating(&self, record: &TeamRecord) -> Result<Arc<Observed>, RoomError> {
         // Only a user who may remove members can have done so on another device.
         if has_admin_rights(record.role(self.account.me())) {
             self.shared.await_devices().await;
         }
-        let observed = self.observer.all().await?;
-        let command = TeamCommand::Unlisted { label, lifetime, with: with.to_vec(), observed };
-        let entry = self.commander.command(record, command).await?;
-        self.commander.open(entry).await
+        self.observer.all().await
     }
 }
 

@@ -10,7 +10,7 @@ use crate::{
     account::{rooms::RoomEntry, teams::report::Report},
     model::{
         private::Person,
-        team::{PrivateTeamRoom, titles::letters},
+        team::{FormerMember, PrivateTeamRoom, titles::letters},
     },
     store::{Store, StoreError, teams::UnlistedFacts},
     util::sorted_map::SortedMap,
@@ -23,8 +23,10 @@ const UNKNOWN_GROUP: &str = "group message";
 
 pub(super) struct UnlistedRoom {
     pub(super) described: PrivateTeamRoom,
-    /// Everybody who was ever in it, also those whom the roster here lacks so far.
+    /// Everybody who was ever in it, also those whom the roster here lacks so far, but nobody in `returned`.
     pub(super) people: BTreeSet<AuthorId>,
+    /// See [`UnlistedFacts::returned`]. The user is not among them.
+    pub(super) returned: BTreeSet<AuthorId>,
     /// See [`UnlistedFacts::lacks_members`].
     pub(super) lacks_members: bool,
     /// The title that it has unless that clashes.
@@ -39,11 +41,18 @@ impl UnlistedRoom {
         let me = report.account.me;
         let team = report.record.team();
         facts.people.insert(me);
+        facts.returned.remove(&me);
         let mut people: Vec<Person> = facts.people.iter().map(|author| report.person(*author)).collect();
         people.sort_by_cached_key(|person| person.nick_or_digits().to_lowercase());
         let (members, mut former): (Vec<Person>, Vec<Person>) =
             people.into_iter().partition(|person| person.author == me || team.members.contains_key(&person.author));
         former.retain(|person| team.former.contains_key(&person.author));
+        former.extend(facts.returned.iter().map(|author| report.person(*author)));
+        let mut undismissed = Vec::new();
+        for person in former.iter().filter(|person| !entry.has_spent(report.record.last_change(person.author))) {
+            let has_returned = facts.returned.contains(&person.author);
+            undismissed.push(FormerMember { person: person.clone(), has_returned });
+        }
 
         let described = PrivateTeamRoom {
             room: entry.alias.name(),
@@ -53,6 +62,8 @@ impl UnlistedRoom {
             lifetime: entry.name.expose().lifetime(),
             members,
             former,
+            undismissed,
+            is_withheld: report.account.is_withheld(entry.topic()),
         };
         let wanted_title = if !facts.title.is_empty() {
             facts.title
@@ -66,7 +77,8 @@ impl UnlistedRoom {
         let creation = facts.additions.first();
         let creator = creation.map(|addition| report.person(addition.by));
         let created = creation.map_or(Timestamp::MAX, |addition| addition.key.time);
-        Self { described, people: facts.people, lacks_members: facts.lacks_members, wanted_title, creator, created }
+        let UnlistedFacts { people, returned, lacks_members, .. } = facts;
+        Self { described, people, returned, lacks_members, wanted_title, creator, created }
     }
 }
 
@@ -83,7 +95,7 @@ pub(super) async fn read_groups(store: &Store, report: &Report<'_>) -> Result<Ve
     describe(store, report, entries).await
 }
 
-async fn describe(
+pub(super) async fn describe(
     store: &Store,
     report: &Report<'_>,
     entries: Vec<&RoomEntry>,

@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, ops::RangeInclusive};
 
 use distchat_crdt::{
-    AuthorId, Message, RoomName, Timestamp,
+    AuthorId, Key, Message, RoomName, Timestamp,
     kind::{self, NICK},
     private::Invitation,
 };
@@ -11,7 +11,7 @@ use rusqlite::params;
 
 use super::{CONVERSATIONS, ROOMS_WITH_SECRET, enqueue, rooms};
 use crate::{
-    model::kinds::{AuthorTip, CUT},
+    model::kinds::{AuthorTip, CUT, TITLE},
     store::{
         RoomNo, Store,
         error::StoreError,
@@ -185,6 +185,23 @@ impl Store {
                 }
             }
             Ok(tips)
+        })
+        .await
+    }
+
+    /// Returns the messages that say what a team's room is today, however old they are: its title, its topic and its moves.
+    pub(crate) async fn settings(&self, room: RoomNo, horizon: Timestamp) -> Result<Vec<Key>, StoreError> {
+        let topic = self.topic(room, horizon).await?;
+        let topic_key = topic.map(|topic| topic.key);
+        let newest_first = format!("AND time <= {} ORDER BY time DESC, id DESC", horizon.0);
+        self.read_room(room, move |reader| {
+            let counts = |message: &&Message| reader.has_effect(message.author(), message.key(), message.seq());
+            let titles = of_kind(reader, TITLE, &newest_first, MAX_NEWEST)?;
+            let moves = of_kind(reader, kind::MOVED, &newest_first, MAX_NEWEST)?;
+            let mut keys: Vec<Key> = moves.iter().map(Message::key).collect();
+            keys.extend(titles.iter().find(counts).map(Message::key));
+            keys.extend(topic_key);
+            Ok(keys)
         })
         .await
     }

@@ -8,7 +8,7 @@ use rusqlite::{Connection, OptionalExtension, Transaction, TransactionBehavior, 
 
 use super::{MessageLocation, enqueue};
 use crate::{
-    model::kinds::{ADDED, TITLE},
+    model::kinds::ADDED,
     store::{RoomNo, Store, error::StoreError, layout::IN_KIND_INDEX, rows::at},
     util::time::now_ms,
 };
@@ -25,17 +25,13 @@ pub(in crate::store) fn has_mailbox(conn: &Connection, room: RoomNo) -> Result<b
     Ok(conn.prepare_cached("SELECT 1 FROM mailbox WHERE room = ?")?.exists([room.0])?)
 }
 
-/// Puts the user's *added* messages into the outbox, and their newest title. Does nothing in a room without the former.
+/// Puts the user's *added* messages into the outbox.
 fn renew_own_additions(conn: &Connection, room: RoomNo) -> Result<(), StoreError> {
-    let own = format!(
-        "SELECT room, time, id FROM message INDEXED BY message_kind WHERE room = ? AND {IN_KIND_INDEX} AND kind = ? AND own"
+    let enqueue = format!(
+        "INSERT OR IGNORE INTO outbox (room, time, id) SELECT room, time, id FROM message INDEXED BY message_kind
+        WHERE room = ? AND {IN_KIND_INDEX} AND kind = ? AND own"
     );
-    let has_additions = conn.prepare_cached(&own)?.exists(params![room.0, ADDED])?;
-    if has_additions {
-        let enqueue = format!("INSERT OR IGNORE INTO outbox (room, time, id) {own}");
-        conn.execute(&enqueue, params![room.0, ADDED])?;
-        conn.execute(&format!("{enqueue} ORDER BY time DESC LIMIT 1"), params![room.0, TITLE])?;
-    }
+    conn.execute(&enqueue, params![room.0, ADDED])?;
     Ok(())
 }
 
@@ -122,7 +118,7 @@ impl Store {
     }
 
     /// Puts the newest own nick into the outbox once a day, so that it does not expire at the relay before the lines
-    /// under that name do. An unlisted room's members and title go with it. Returns whether that was due.
+    /// under that name do. An unlisted room's members go with it. Returns whether that was due.
     pub(crate) async fn renew_nick(&self, room: RoomNo) -> Result<bool, StoreError> {
         let now = now_ms().cast_signed();
         let mailbox = self.mail_state(room).await?.mailbox;

@@ -57,9 +57,8 @@ struct DeferredNotification {
 }
 
 impl Alerts {
-    /// Returns the alert that others have moved on from a room.
-    pub(super) fn move_from(&self, room: &RoomName) -> Option<&Alert> {
-        self.present.iter().find(|alert| alert.is_move_from(room))
+    pub(super) fn before_posts_in(&self, room: &RoomName) -> Option<&Alert> {
+        self.present.iter().find(|alert| alert.precedes_posts_in(room))
     }
 
     /// Returns the rows for a room.

@@ -9,7 +9,6 @@ use distchat_client::features::devices::report::{DeviceReport, how_to_link};
 use distchat_client::features::files::report::FileReport;
 use distchat_client::features::private::report::PrivateReport;
 use distchat_client::features::search::Results;
-use distchat_client::features::team::TeamReport;
 use distchat_client::model::report::{OutputLine, Report};
 use distchat_client::model::view::ViewChange;
 use distchat_client::rpc::Problem;
@@ -277,10 +276,10 @@ impl App {
                 self.effects.push(Effect::ShowForCopying(rows.map(str::to_owned).into()));
             }
             Report::Team(report) => {
-                let TeamReport::Invitation { text, .. } = &**report else { return false };
+                let Some(invitation) = report.invitation() else { return false };
                 let (_, notice) = report.text(Hints::Slash, &Clock::local(), Wording::Plain);
                 let notice = notice.unwrap_or_default();
-                let rows = [text.expose(), "", &notice, "Any key returns to the chat."];
+                let rows = [invitation, "", &notice, "Any key returns to the chat."];
                 self.effects.push(Effect::ShowForCopying(rows.map(str::to_owned).into()));
             }
             Report::File(file) => match &**file {

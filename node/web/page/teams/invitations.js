@@ -32,6 +32,7 @@ function copyable(invitation) {
 
 /** @type {Tab} */
 function sendingForm(dialog, name) {
+  const toPassOn = h("div");
   const typed = textInput({
     required: true,
     pattern: "\\s*[^\\s\\p{Pd}]\\S*\\s*",
@@ -48,10 +49,12 @@ function sendingForm(dialog, name) {
   const send = async () => {
     const output = await dialog.run({ do: "invite_to_team", team: name, name: picked.value || typed.value.trim() });
     if (!output) return;
-    element.reset();
+    toPassOn.replaceChildren(...(output.invitation ? [copyable(output.invitation)] : []));
+    fields.reset();
     adjust();
   };
-  const element = form("Send the invitation", send, h("label", {}, "Or send one to", picked), other);
+  const fields = form("Send the invitation", send, h("label", {}, "Or send one to", picked), other);
+  const element = h("div", {}, fields, toPassOn);
   /** @type {ReturnType<typeof knownPeople> | undefined} */
   let known;
   const show = async (/** @type {Team} */ { members }) => {

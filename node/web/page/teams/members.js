@@ -4,7 +4,7 @@ import { call } from "../connection.js";
 import { button, h, messageOf, timeFormat, update } from "../dom.js";
 import { worded } from "../notices.js";
 import { personName, shortKey, withoutPrefix } from "../words.js";
-import { row } from "./fields.js";
+import { form, row, textInput } from "./fields.js";
 import { isAdmin } from "./list.js";
 
 /** @import { Tab } from "./dialog.js" */
@@ -13,6 +13,27 @@ import { isAdmin } from "./list.js";
 /** How many of its latest changes a listed team has at most. */
 const LISTED_CHANGES = 50;
 const dateTime = timeFormat({ dateStyle: "medium", timeStyle: "short" });
+
+/** @type {Tab} */
+function replacementForm(dialog, name) {
+  const who = textInput({ required: true });
+  const key = textInput({ required: true, pattern: "\\s*[0-9a-fA-F]{64}\\s*", title: "All 64 digits of the key" });
+  const replace = async () => {
+    const output = await dialog.run({ do: "replace_key", team: name, name: who.value.trim(), key: key.value.trim() });
+    if (output) fields.reset();
+  };
+  const fields = form(
+    "Replace the key",
+    replace,
+    h("label", {}, "Whose computer is lost", who),
+    h("label", {}, "The new key that they have told you", key),
+  );
+  const element = h("details", {}, h("summary", {}, "Somebody has lost a computer"), fields);
+  const show = (/** @type {Team} */ team) => {
+    element.hidden = !isAdmin(team);
+  };
+  return { element, show };
+}
 
 /** @type {Tab} */
 export function membersTab(dialog, name) {
@@ -48,11 +69,13 @@ export function membersTab(dialog, name) {
         action("Remove", { do: "remove_from_team", team: name, author }),
     );
   };
-  const element = h("ul");
-  return {
-    element,
-    show: (team) => update(element, [team.role, team.members], () => team.members.map((member) => entry(member, team))),
+  const list = h("ul");
+  const replacement = replacementForm(dialog, name);
+  const show = (/** @type {Team} */ team) => {
+    update(list, [team.role, team.members], () => team.members.map((member) => entry(member, team)));
+    replacement.show(team);
   };
+  return { element: h("div", {}, list, replacement.element), show };
 }
 
 /** @type {Tab} */

@@ -150,6 +150,11 @@ pub(crate) enum Button {
         team: String,
         author: AuthorId,
     },
+    ReplaceKey {
+        team: String,
+        name: String,
+        key: String,
+    },
     ExportTeam {
         team: String,
     },
@@ -259,6 +264,7 @@ impl Button {
             Self::RemoveFromTeam { team, author } => {
                 TeamAction::Remove { team, who: vec![author.to_string()], fetch: false, yes: false }.into()
             }
+            Self::ReplaceKey { team, name, key } => TeamAction::Replace { team, who: name, key, yes: false }.into(),
             Self::ExportTeam { team } => TeamAction::Export { team, folder: None }.into(),
             Self::LeaveTeam { team } => TeamAction::Leave { team, yes: false }.into(),
             Self::SetTeamRelay { team, relay } => {
@@ -271,6 +277,8 @@ impl Button {
     /// Returns the button for an answer to an alert.
     pub(crate) fn for_answer(answer: Command) -> Option<Self> {
         Some(match answer {
+            Command::Join(room) => Self::Join { room },
+            Command::Leave(None) => Self::Leave,
             Command::NewRoomHere => Self::NewRoomHere,
             Command::Offline(false) => Self::GoOnline,
             Command::Home(homes::HomeAction::Add { yes: true }) => Self::TrustEverybodyHere,

@@ -184,12 +184,12 @@ impl Caller {
             open_rooms.extend(node.rooms().into_iter().map(|info| info.name));
             teams = self.teams().await;
         }
-        let moved = match room {
-            Some(room) => alert::of_move_from(node, room).await,
+        let alert = match room {
+            Some(room) => alert::before_posts_in(node, room).await,
             None => None,
         };
         // No line follows a failed attempt to switch rooms: the page's outbox gives those back.
-        let facts = Facts { open_rooms: &open_rooms, moved: moved.as_ref(), ..Facts::new(room, &teams) };
+        let facts = Facts { open_rooms: &open_rooms, alert: alert.as_ref(), ..Facts::new(room, &teams) };
         let mut question = match review(Entry::Line { line: typed, command }, &facts, Policy::PAGE) {
             Verdict::Ask(question) => question,
             // Only a front end without dialogs is warned or refused.

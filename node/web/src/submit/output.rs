@@ -163,6 +163,5 @@ impl Output {
 
 fn team_invitation(report: &Report) -> Option<&str> {
     let Report::Team(report) = report else { return None };
-    let TeamReport::Invitation { text, .. } = &**report else { return None };
-    Some(text.expose())
+    report.invitation()
 }

@@ -216,7 +216,7 @@ impl Context {
             Some(room) => Box::pin(alert::of_move_from(&self.client, room)).await,
             None => None,
         };
-        let facts = Facts { moved: moved.as_ref(), ..Facts::new(addressed, &self.teams) };
+        let facts = Facts { alert: moved.as_ref(), ..Facts::new(addressed, &self.teams) };
         let verdict = review(Entry::Target(&target), &facts, self.review_policy(addressed.is_some()));
         self.follow(verdict).await
     }

@@ -2,6 +2,7 @@
 
 use clap::Args;
 use distchat_client::features::hooks::HookAction;
+use distchat_client::features::hooks::left_behind;
 use distchat_client::model::command::Command;
 use distchat_client::rpc::exit::Failure;
 use distchat_client::rpc::hooks;
@@ -42,6 +43,9 @@ impl Hook {
 pub(super) async fn check(context: &mut Context) -> Result<(), Failure> {
     // An error is ignored: an older node has no hooks, and a current one reports an unreadable file itself.
     for warning in context.client.hooks().await.unwrap_or_default().iter().filter_map(hooks::Hook::warning) {
+        context.notice(warning).await?;
+    }
+    for warning in left_behind::warnings(&context.client, None).await {
         context.notice(warning).await?;
     }
     Ok(())

@@ -1,7 +1,11 @@
 //! Making, listing and removing webhooks.
 
+use distchat_node::RoomName;
+
 use super::run::Run;
-use crate::features::hooks::{HookAction, HookReport};
+use crate::base::room_kind::RoomKind;
+use crate::features::hooks::{HookAction, HookReport, left_behind};
+use crate::features::team::lookup::{self, Purpose};
 use crate::model::report::Report;
 use crate::rpc::Problem;
 use crate::rpc::hooks::Hook;
@@ -22,6 +26,11 @@ pub(super) async fn perform(run: &mut Run, action: HookAction) -> Result<(), Pro
             let room = node.remove_hook(bot.clone(), target).await?;
             run.tell(Report::Hook(HookReport::Removed { room, name: bot })).await;
         }
+        HookAction::Move { mut from, mut to } => {
+            lookup::expand(&node, &mut from, Purpose::Harmless).await?;
+            lookup::expand(&node, &mut to, Purpose::writing(run.policy().is_person())).await?;
+            move_all(run, from, to).await?;
+        }
         HookAction::Listen { address } => {
             node.serve_hooks_on(address).await?;
             run.notice("the address is saved; tools need the URLs that have it".to_owned()).await;
@@ -31,11 +40,21 @@ pub(super) async fn perform(run: &mut Run, action: HookAction) -> Result<(), Pro
     Ok(())
 }
 
+pub(super) async fn move_all(run: &mut Run, from: RoomName, to: RoomName) -> Result<(), Problem> {
+    for hook in run.node().move_hooks(from, to).await? {
+        let audience = RoomKind::of(&hook.room).audience(&hook.room);
+        run.notice(format!("the webhook {} now posts in {audience}", hook.name)).await;
+    }
+    Ok(())
+}
+
 async fn list(run: &mut Run) -> Result<(), Problem> {
     let hooks = run.node().hooks().await?;
     for hook in &hooks {
         run.tell(Report::Hook(HookReport::Listed(hook.clone()))).await;
     }
+    let warnings = left_behind::warnings(&run.node(), None).await;
+    run.notices(warnings).await;
     match hooks.first() {
         Some(hook) => explain(run, hook).await,
         None => run.notice("there are no webhooks: `distchat hook add ROOM NAME` makes one".to_owned()).await,

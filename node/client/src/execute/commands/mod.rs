@@ -87,7 +87,8 @@ fn dispatch(run: &mut Run, command: Command) -> BoxFuture<'_, Result<(), Problem
         Command::Agreed(Agreed::Team(action)) => teams::perform(run, *action).boxed(),
         Command::Agreed(Agreed::Removal(roll)) => successors::replace(run, roll).boxed(),
         Command::Agreed(Agreed::Move { label, roll }) => successors::move_with(run, label, roll).boxed(),
-        Command::Agreed(Agreed::FreshRoom { with, title }) => unlisted::create_fresh(run, with, title).boxed(),
+        Command::Agreed(Agreed::FreshRoom(fresh)) => unlisted::create_fresh(run, fresh).boxed(),
+        Command::Agreed(Agreed::NewKey { name, key, then }) => private::use_new_key(run, name, key, *then).boxed(),
         Command::Agreed(Agreed::ForgetRoom) => forget::delete_room(run).boxed(),
         Command::Agreed(Agreed::Thin(author)) => forget::delete_messages(run, author).boxed(),
 

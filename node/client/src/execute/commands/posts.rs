@@ -13,12 +13,12 @@ use crate::base::wording::Wording;
 use crate::execute::profile;
 use crate::execute::target::{self, DefaultTarget, LOOK_BACK};
 use crate::features::private::via::mailbox;
-use crate::features::private::{former, secret};
+use crate::features::private::{PrivateAction, former, secret};
 use crate::features::team::groups::Addressees;
 use crate::features::team::{hiding, mentions};
 use crate::features::{catch_up, devices};
-use crate::model::command::KEY_CHOSEN_LATER;
-use crate::model::question::{self, addressee};
+use crate::model::command::{Command, KEY_CHOSEN_LATER};
+use crate::model::question::{self, addressee, new_key};
 use crate::model::report::{COPIES_STAY, Report};
 use crate::rpc::{Problem, Room};
 
@@ -33,6 +33,9 @@ pub(super) async fn write_to(run: &mut Run, mut name: RoomName) -> Result<(), Pr
     let node = run.node();
     if name.is_conversation() {
         mailbox::look_for(&node, &name).await;
+        if let Some(question) = new_key::before(&node, run.policy(), &name, Command::WriteTo(name.clone())).await {
+            return run.ask(question).await;
+        }
         name = rooms::conversation(run, &name).await?;
     }
     if run.context.token.is_some() && !node.capabilities().tokens {
@@ -182,6 +185,10 @@ async fn try_message(run: &mut Run, to: &RoomName, text: String) -> Result<(), P
         && let Some(question) = question::former::before_message(&node, to, &text).await
     {
         return run.ask(question).await;
+    }
+    let message = PrivateAction::Message { to: to.clone(), is_marked: false, text: text.clone() };
+    if let Some(question) = new_key::before(&node, run.policy(), to, message.into()).await {
+        return run.ask(question.holding(format!("/msg {} {text}", to.label()))).await;
     }
     let name = rooms::conversation(run, to).await?;
     let room = node.open_room(&name).await?;

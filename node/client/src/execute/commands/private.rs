@@ -367,14 +367,19 @@ async fn set_trust(run: &mut Run, who: String, trust: Trust) -> Result<(), Probl
 
 async fn rebind(run: &mut Run, name: String, key: String) -> Result<(), Problem> {
     let report = private::rebind(&run.node(), name, key).await?;
-    // The user stays in the conversation, under its new alias.
+    // The user stays with the person: under the new alias of their conversation, or in the one that now has its name.
     if let PrivateReport::Rebound { contact, was, .. } = &report
-        && run.context.current.as_ref() == Some(was)
+        && [Some(was), Some(&contact.room)].contains(&run.context.current.as_ref())
     {
         run.enter(&contact.room, None).await?;
     }
     run.tell(Report::Private(report)).await;
     Ok(())
+}
+
+pub(super) async fn use_new_key(run: &mut Run, name: String, key: AuthorId, then: Command) -> Result<(), Problem> {
+    rebind(run, name, key.to_string()).await?;
+    super::dispatch(run, then).await
 }
 
 async fn contacts(run: &mut Run) -> Result<(), Problem> {

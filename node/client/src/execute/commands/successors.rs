@@ -106,7 +106,10 @@ pub(super) async fn move_with(run: &mut Run, label: RoomName, roll: Roll) -> Res
 
 pub(super) async fn dismiss(run: &mut Run) -> Result<(), Problem> {
     let node = run.node();
-    let room = require_private(run.context.current.as_ref())?;
+    let room = match unlisted::current(run).await? {
+        Some(private) => private.details.room,
+        None => require_private(run.context.current.as_ref())?,
+    };
     node.dismiss_moves(room.clone()).await?;
     let successions = node.successions().await.unwrap_or_default();
     let is_earlier_room = successions.iter().any(|succession| succession.earlier == room);

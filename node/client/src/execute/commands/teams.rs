@@ -49,8 +49,7 @@ pub(super) async fn prepare(run: &mut Run, mut action: TeamAction) -> Result<(),
     let question = Box::pin(question::departure::with_files(&run.node(), question, &action, run.policy())).await?;
     let asking = run.policy().asking;
     // Without a terminal, a shell asks only before a removal.
-    let is_removal = matches!(action, TeamAction::Remove { .. });
-    let is_unasked_in_shell = asking == Asking::InShell(Stdin::Redirected) && !is_removal;
+    let is_unasked_in_shell = asking == Asking::InShell(Stdin::Redirected) && !action.removes();
     // A title that somebody gives a room must not stop a script that creates rooms.
     let is_script = matches!(asking, Asking::Never | Asking::InShell(Stdin::Terminal));
     let is_room_of_script = is_script && matches!(action, TeamAction::Room { from: None, .. });
@@ -162,7 +161,7 @@ async fn catch_up_team(run: &Run, team: &str, action: &TeamAction) -> Result<(),
     let node = run.node();
     let waiting = run.policy().waiting;
     let is_in_sync = sync::catch_up(&node, team, waiting.for_members()).await?;
-    let ends_membership = matches!(action, TeamAction::Remove { .. } | TeamAction::Leave { .. });
+    let ends_membership = action.removes() || matches!(action, TeamAction::Leave { .. });
     // Another process's node has been receiving all along. Without the roster in sync, there is nobody to fetch from.
     let can_fetch_more = is_in_sync && !node.is_attached();
     if !ends_membership || !can_fetch_more {

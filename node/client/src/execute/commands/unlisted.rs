@@ -2,17 +2,18 @@
 
 use distchat_node::{AuthorId, Lifetime, Person, Post, RoomName, TeamError};
 
-use super::people;
 use super::run::Run;
+use super::{hooks, people};
 use crate::base::hints::Step;
 use crate::execute::profile;
 use crate::features::catch_up;
+use crate::features::hooks::left_behind;
 use crate::features::private::invitees::Invitees;
 use crate::features::private::via::mailbox;
 use crate::features::team::private::{self, PrivateRoom};
 use crate::features::team::report::{name, names};
 use crate::features::team::{TeamReport, groups, lookup, newcomers, sync, team_of, titles};
-use crate::model::command::{Agreed, Command};
+use crate::model::command::{Agreed, Command, FreshRoom};
 use crate::model::policy::WaitPolicy;
 use crate::model::question::{Consent, Question};
 use crate::model::report::Report;
@@ -46,19 +47,19 @@ pub(super) async fn create(
         return Err(Problem::new("bad-room", why));
     }
     let colleagues = private::colleagues(&node, &team.name, with).await?;
-    let authors = colleagues.iter().map(|person| person.author).collect();
-    create_with(run, short_name.clone(), None, lifetime, authors).await
+    let authors: Vec<AuthorId> = colleagues.iter().map(|person| person.author).collect();
+    let room = node.create_private_team_room(short_name.clone(), lifetime, authors.clone()).await?;
+    finish_creating(run, room, None, &authors).await
 }
 
-async fn create_with(
+/// Enters a new room, says who is in it, and gets it to them.
+async fn finish_creating(
     run: &mut Run,
-    short_name: RoomName,
+    room: RoomName,
     title: Option<String>,
-    lifetime: Option<Lifetime>,
-    with: Vec<AuthorId>,
+    with: &[AuthorId],
 ) -> Result<(), Problem> {
     let node = run.node();
-    let room = node.create_private_team_room(short_name, lifetime, with.clone()).await?;
     let nick = run.context.nick.clone();
     run.enter(&room, nick.as_deref()).await?;
     // The room exists by now, so its members must get it even without a title.
@@ -80,7 +81,7 @@ async fn create_with(
         format!("only you are in the private room {shown}; {add} adds colleagues")
     };
     run.tell(Report::Team(TeamReport::PrivateRoomCreated { room, text }.into())).await;
-    if let Some(lifetime) = lifetime {
+    if let Some(lifetime) = created.details.lifetime {
         run.notice(format!("messages and files in {shown} disappear after {lifetime}; members can still make copies"))
             .await;
     }
@@ -204,24 +205,31 @@ pub(super) async fn remove(run: &mut Run, target: PrivateRoom, who: &[String], y
     }
     let mut staying = target.others(node.author());
     for person in &left_out {
-        let Some(place) = staying.iter().position(|member| member.author == person.author) else {
+        // Somebody who has returned to the team is listed as former, but still has the room's secret.
+        let mut ever_inside = target.details.members.iter().chain(&target.details.former);
+        if !ever_inside.any(|known| known.author == person.author) {
             return Err(Problem::new("unknown-person", format!("{} is not in {shown}", name(person))));
-        };
-        staying.remove(place);
+        }
+        staying.retain(|member| member.author != person.author);
     }
 
     let without = names(&left_out);
     let readers = if staying.is_empty() { "you alone".to_owned() } else { format!("you and {}", names(&staying)) };
     let text = format!(
         "Nobody can be removed from a private room, except by removing them from the team. The new room is for \
-         {readers}, and begins empty. The old {shown} stays, and {without} can still read what is written there."
+         {readers}, and begins empty. The old {shown} stays, and {without} can still read what is written there. \
+         Its members are asked before they write there, but those with release 0.7 only get a message."
     );
-    let authors: Vec<AuthorId> = staying.iter().map(|person| person.author).collect();
     let old_title = target.team.titles.get(&room).unwrap_or(&target.details.label);
-    let title = titles::without(old_title, &without);
+    let fresh = FreshRoom {
+        with: staying.iter().map(|person| person.author).collect(),
+        left_out: left_out.iter().map(|person| person.author).collect(),
+        title: titles::without(old_title, &without),
+        moves_hooks: false,
+    };
     if yes {
         run.notice(text).await;
-        return create_fresh(run, authors, title).await;
+        return create_fresh(run, fresh).await;
     }
     if !policy.takes_answers() {
         return Err(Problem::new("usage", format!("{text} Nothing was done: add `yes` to create the new room.")));
@@ -229,17 +237,45 @@ pub(super) async fn remove(run: &mut Run, target: PrivateRoom, who: &[String], y
     let consent = Consent::RequiredInTime { fallback: "nothing is changed" };
     let question = Question::yes_or_no(format!("create a new room without {without}?"), consent);
     let question = Question { title: "new room", text, ..question };
-    let create = Command::Agreed(Agreed::FreshRoom { with: authors, title });
-    run.ask(question.answer(format!("New room without {without}"), create)).await
+    let create = |fresh| Command::Agreed(Agreed::FreshRoom(fresh));
+    let mut question = question.answer(format!("New room without {without}"), create(fresh.clone()));
+    let hook_names = left_behind::names_in(&node, &room).await;
+    if !hook_names.is_empty() {
+        let label = format!("The same, and move my webhooks there: {}", hook_names.join(", "));
+        question = question.answer(label, create(FreshRoom { moves_hooks: true, ..fresh }));
+    }
+    run.ask(question).await
 }
 
 /// Creates a room with the label and the lifetime of the current one.
-pub(super) async fn create_fresh(run: &mut Run, with: Vec<AuthorId>, title: String) -> Result<(), Problem> {
-    let room = run.current()?;
-    let old = require(run, &room).await?;
+pub(super) async fn create_fresh(run: &mut Run, fresh: FreshRoom) -> Result<(), Problem> {
+    let node = run.node();
+    let old = run.current()?;
+    let room = match node.create_fresh_room(old.clone(), fresh.with.clone(), fresh.left_out).await {
+        Err(problem) if problem.code == "node-too-old" => create_unannounced(run, &old, &fresh.with).await?,
+        created => created?,
+    };
+    finish_creating(run, room.clone(), Some(fresh.title), &fresh.with).await?;
+    if fresh.moves_hooks {
+        return hooks::move_all(run, old, room).await;
+    }
+    // A command in a shell ends with the warnings about its room.
+    if run.policy().shows_events {
+        let warnings = left_behind::warnings(&node, Some(&old)).await;
+        run.notices(warnings).await;
+    }
+    Ok(())
+}
+
+/// A node of release 0.7 cannot mark the old room.
+async fn create_unannounced(run: &mut Run, old: &RoomName, with: &[AuthorId]) -> Result<RoomName, Problem> {
+    let old = require(run, old).await?;
     let short_name = RoomName::parse_local(&format!("{}/{}", old.team.name, old.details.label));
     let short_name = short_name.map_err(|error| Problem::new("bad-label", error.to_string()))?;
-    create_with(run, short_name, Some(title), old.details.lifetime, with).await
+    let room = run.node().create_private_team_room(short_name, old.details.lifetime, with.to_vec()).await?;
+    let why = "the distchat that is running is an older release, so nobody is told in the old room: write that there";
+    run.notice(why.to_owned()).await;
+    Ok(room)
 }
 
 pub(super) async fn open_group(run: &mut Run, with: Vec<String>) -> Result<(), Problem> {

@@ -40,8 +40,8 @@ pub struct Facts<'a> {
     pub teams: &'a TeamRooms,
     /// Needed only for a [`Command::Join`].
     pub open_rooms: &'a [RoomName],
-    /// The alert that others have moved on from `room`.
-    pub moved: Option<&'a Alert>,
+    /// The alert that [precedes posts](Alert::precedes_posts_in) in `room`.
+    pub alert: Option<&'a Alert>,
     /// Whether the user has tried to go to another room, and may not have noticed that it did not open.
     pub expects_other_room: bool,
     /// Whether the user repeats a `/join` that was refused, and so confirms it.
@@ -50,7 +50,7 @@ pub struct Facts<'a> {
 
 impl<'a> Facts<'a> {
     pub fn new(room: Option<&'a RoomName>, teams: &'a TeamRooms) -> Self {
-        Self { room, teams, open_rooms: &[], moved: None, expects_other_room: false, repeats_join: false }
+        Self { room, teams, open_rooms: &[], alert: None, expects_other_room: false, repeats_join: false }
     }
 
     /// Names the room, and says who can read it.
@@ -145,7 +145,7 @@ fn slips_in_line(line: &str, command: Option<&Command>, facts: &Facts<'_>, polic
             slips.extend(rooms::doubtful_join(line, command, facts, policy));
         }
         slips.extend(rooms::failed_switch(command, facts));
-        slips.extend(rooms::moved_on(command, facts));
+        slips.extend(rooms::outdated_room(command, facts));
     }
     for slip in &mut slips {
         line.clone_into(&mut slip.question.line);

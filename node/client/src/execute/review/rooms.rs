@@ -72,10 +72,11 @@ pub(super) fn failed_switch(command: &Command, facts: &Facts<'_>) -> Option<Slip
     Some(Slip { refusal: Some(Problem::new("room-not-open", reason)), stops_scripts: true, ..Slip::new(question) })
 }
 
-/// Finds a command for a room that others have left for a successor. The people whom they have removed still read there.
-pub(super) fn moved_on(command: &Command, facts: &Facts<'_>) -> Option<Slip> {
-    let alert = facts.moved?;
+/// Finds a command for a room that others have left for a successor, where the people whom they have removed still read.
+/// Also finds one for a conversation with a retired key.
+pub(super) fn outdated_room(command: &Command, facts: &Facts<'_>) -> Option<Slip> {
+    let alert = facts.alert?;
     let question = alert.before(command)?;
-    let warning = alert.move_warning(Hints::Slash)?;
+    let Some(warning) = alert.move_warning(Hints::Slash) else { return Some(Slip::new(question)) };
     Some(Slip::new(question).held_back(warning.clone()).warning(Some(warning)))
 }

@@ -53,7 +53,7 @@ pub(super) fn slips(target: &TargetFacts, facts: &Facts<'_>) -> Vec<Slip> {
         let consent = Consent::Assumed { fallback: "it is sent" };
         slips.push(Slip::with_prompt(warning.clone(), "send it to the one who has left?", consent));
     }
-    if let Some(warning) = facts.moved.and_then(|alert| alert.move_warning(Hints::Shell)) {
+    if let Some(warning) = facts.alert.and_then(|alert| alert.move_warning(Hints::Shell)) {
         slips.push(Slip::in_shell(warning));
     }
     slips

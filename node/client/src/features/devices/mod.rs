@@ -97,5 +97,5 @@ async fn find(node: &Client, digits: &str, kinds: &[DeviceKind]) -> Result<Optio
 /// Whether the user has linked another device. A node of an older release knows of none.
 pub(crate) async fn has_others(node: &Client) -> bool {
     let devices = node.devices().await.unwrap_or_default();
-    devices.iter().any(|device| device.kind == distchat_node::DeviceKind::Linked)
+    devices.iter().any(|device| device.kind == DeviceKind::Linked)
 }

@@ -30,6 +30,15 @@ pub enum HookAction {
         #[arg(value_name = "NAME")]
         bot: String,
     },
+    /// Let the webhooks of one room post in another; their URLs stay the same
+    Move {
+        /// The room that they post in now
+        #[arg(value_name = "ROOM", value_parser = RoomName::parse_typed)]
+        from: RoomName,
+        /// The room that they are to post in
+        #[arg(value_name = "NEW_ROOM", value_parser = RoomName::parse_typed)]
+        to: RoomName,
+    },
     /// Move all webhooks to another address, and list their new URLs
     Listen {
         /// IP:PORT, such as 0.0.0.0:7670 for all networks, or a PORT for this computer only

@@ -2,7 +2,7 @@
 
 use distchat_node::{Contact, Invitation, Move, PrivateError, RoomName, Secret, Standing};
 
-use super::report::PrivateReport;
+use super::report::{self, PrivateReport};
 use super::{MIN_KEY_DIGITS, allow, is_key, requests};
 use crate::base::room_kind::RoomKind;
 use crate::rpc::{Client, Problem};
@@ -26,19 +26,43 @@ async fn accept(
             let successor = invitations.iter().find(|other| other.label == newest.label && other.replaces.is_some());
             node.accept_invitation(successor.unwrap_or(newest).key).await.map(PrivateReport::Joined)
         }
-        (None, [request]) => allow(node, request.author).await,
-        (None, []) if which.is_some() => {
-            Err(Problem::new("no-invitation", "there is no such invitation or request; `contacts` lists yours"))
-        }
-        (None, []) => Err(Problem::new(
-            "no-invitation",
-            "you have no invitation or request; if you were given an invitation, paste it after `accept`",
-        )),
+        (None, [request]) => accept_request(node, request).await,
+        (None, []) => Err(nothing_to_accept(node, which).await),
         _ => Err(Problem::new(
             "usage",
             "several people are waiting: `contacts` lists them, and `accept WHO` chooses one",
         )),
     }
+}
+
+/// A conversation becomes a request when its key leaves the team, also if it was stolen.
+async fn accept_request(node: &Client, request: &Contact) -> Result<PrivateReport, Problem> {
+    match explain_retired(node, &request.room).await {
+        Some(why) => Err(Problem::new(PrivateError::Retired(request.author).code(), why)),
+        None => allow(node, request.author).await,
+    }
+}
+
+async fn nothing_to_accept(node: &Client, which: Option<&Secret<String>>) -> Problem {
+    let problem = |why: &str| Problem::new("no-invitation", why);
+    let Some(which) = which else {
+        return problem("you have no invitation or request; if you were given an invitation, paste it after `accept`");
+    };
+    // Whoever names a retired key may mean its replacement.
+    if let Ok(conversation) = sender(node, which.expose().trim()).await
+        && let Some(why) = explain_retired(node, &conversation).await
+    {
+        return problem(&why);
+    }
+    problem("there is no such invitation or request; `contacts` lists yours")
+}
+
+/// Names the offered key, if the other key of this conversation is retired.
+async fn explain_retired(node: &Client, conversation: &RoomName) -> Option<String> {
+    let retired = super::retired(node).await;
+    let (contact, offered) = retired.iter().find(|(contact, _)| contact.room == *conversation)?;
+    let key = if let [only] = offered[..] { only.short() } else { "KEY".to_owned() };
+    Some(format!("{}. Then `rebind {} {key}` uses it", report::retired(contact, offered), report::nick(contact)))
 }
 
 /// Accepts what `which` selects, which may be several invitations:

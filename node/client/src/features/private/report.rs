@@ -313,10 +313,13 @@ impl PrivateReport {
             Self::Moved { room, members: all } => ("moved", json!({"room": room, "members": members(all)})),
             Self::MovedOn(moved) => {
                 let Move { room, by, left_out, invitation, is_rival, is_earlier, kept, .. } = &**moved;
-                let object = json!({
+                let mut object = json!({
                     "room": room, "by": by, "left_out": left_out, "invited": invitation.is_some(),
                     "rival": is_rival, "earlier": is_earlier, "kept": kept,
                 });
+                if let Some(fresh) = &moved.fresh_room {
+                    object["new_room"] = json!(fresh);
+                }
                 ("moved_on", object)
             }
             Self::Relay(relay) => relay.json(),
@@ -395,12 +398,16 @@ pub(crate) fn has_plain_name(contact: &Contact) -> bool {
 
 /// Says that a contact's key is retired, and which keys are offered.
 pub fn retired(contact: &Contact, offered: &[AuthorId]) -> String {
+    format!("{} has replaced their key, and the old one gets no more messages. {}", who(contact), offers(offered))
+}
+
+/// Names the keys that are offered in place of a retired one.
+pub(crate) fn offers(offered: &[AuthorId]) -> String {
     let keys = list(offered.iter().map(AuthorId::short));
-    let offer = match offered {
+    match offered {
         [_] => format!("The new key is said to be {keys}, but a thief could say so, too: ask them in person"),
         _ => format!("The keys {keys} each claim to be the new one, so one may be a thief's: ask them in person"),
-    };
-    format!("{} has replaced their key, and the old one gets no more messages. {offer}", who(contact))
+    }
 }
 
 fn rebind_hint(hints: Hints, name: &str, key: &str) -> String {
@@ -495,6 +502,13 @@ fn relay_clause(relay: Option<&str>) -> String {
 pub fn after_move(moved: &Move, hints: Hints) -> String {
     let prefix = hints.prefix();
     let dismiss = if hints != Hints::Shell { "/dismiss".to_owned() } else { format!("{prefix}dismiss {}", moved.room) };
+    if moved.room.team().is_some() {
+        let others = format!("`/leave` puts this room away, and `{dismiss}` stays in it");
+        return match &moved.fresh_room {
+            Some(fresh) => format!("the new room is {fresh}; {others}"),
+            None => format!("`{prefix}team` lists the new room if you were added; {others}"),
+        };
+    }
     match moved.invitation {
         Some(key) => {
             format!("`{prefix}accept {}` joins the new room, and `{dismiss}` stays in this one", key.id.short())

@@ -97,6 +97,21 @@ pub enum TeamAction {
         #[arg(short, long)]
         yes: bool,
     },
+    /// Let a colleague's new key take the place of a lost one
+    ///
+    /// Removes the old key, and lets the new one in without an invitation. `distchat retire` on their computer prints
+    /// this command. Ask them in person whether the key is theirs.
+    Replace {
+        /// The team
+        team: String,
+        /// Their name, or their old key
+        who: String,
+        /// All 64 digits of their new key
+        key: String,
+        /// Do not ask
+        #[arg(short, long)]
+        yes: bool,
+    },
     /// Make a member an admin, who can invite and remove people
     Admin {
         /// The team
@@ -248,6 +263,7 @@ impl TeamAction {
             | Self::Export { team, .. }
             | Self::Log { team }
             | Self::Remove { team, .. }
+            | Self::Replace { team, .. }
             | Self::Admin { team, .. }
             | Self::Owner { team, .. }
             | Self::Leave { team, .. }
@@ -261,6 +277,7 @@ impl TeamAction {
             Self::Create { yes, .. }
             | Self::Room { yes, .. }
             | Self::Remove { yes, .. }
+            | Self::Replace { yes, .. }
             | Self::Admin { yes, .. }
             | Self::Owner { yes, .. }
             | Self::Leave { yes, .. } => *yes,
@@ -270,7 +287,12 @@ impl TeamAction {
 
     /// Whether the action revokes somebody's right. Any use of that right which this node has not yet seen becomes void.
     pub(crate) fn revokes(&self) -> bool {
-        matches!(self, Self::Remove { .. } | Self::Leave { .. } | Self::Owner { .. } | Self::Admin { off: true, .. })
+        self.removes() || matches!(self, Self::Leave { .. } | Self::Owner { .. } | Self::Admin { off: true, .. })
+    }
+
+    /// Whether it takes somebody else's key out of the team.
+    pub(crate) fn removes(&self) -> bool {
+        matches!(self, Self::Remove { .. } | Self::Replace { .. })
     }
 
     /// Whether the user may have come to end an invitation. An admin's invitations end with their role.

@@ -186,6 +186,13 @@ pub async fn explain_new(node: &Client, room: &RoomName) -> Option<String> {
     let mut missing = members.clone();
     missing.retain(|person| earlier.members.iter().all(|member| member.author != person.author));
     let who = super::report::names(&missing);
+    let have_returned = missing.iter().all(|person| earlier.former.iter().any(|former| former.author == person.author));
+    if have_returned {
+        return Some(format!(
+            "this is a new group message: the earlier one, {}, is from before {who} left",
+            earlier.room
+        ));
+    }
     // Anybody can take a name, so this must not say that they are the same person.
     Some(format!("this is a new group message: the earlier one, {}, was with another key named {who}", earlier.room))
 }

@@ -45,8 +45,8 @@ pub(crate) fn new_joins(before: &[Team], after: &[Team]) -> Vec<String> {
     notices
 }
 
-/// Whether the answer to the user's request may be at the team's relay.
+/// Whether the answer to the user's request, or the join of their new key, may be on its way.
 pub(super) async fn awaits_mail(node: &Client, team: &str) -> bool {
     let Ok(team) = node.team(team.to_owned()).await else { return false };
-    team.standing == TeamStanding::Joining && team.relay.is_some()
+    team.is_inherited || (team.standing == TeamStanding::Joining && team.relay.is_some())
 }

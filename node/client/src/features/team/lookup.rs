@@ -9,7 +9,7 @@ use distchat_node::{PrivateTeamRoom, RoomName, Team};
 use tokio::time::{Instant, timeout_at};
 
 use super::report::{self, names};
-use super::{groups, joining, sync, titles};
+use super::{departures, groups, joining, sync, titles};
 use crate::base::room_kind::RoomKind;
 use crate::rpc::{Client, Problem};
 
@@ -121,12 +121,16 @@ pub async fn resolve_argument(
         return found;
     }
     // Somebody who returns to a team still has its rooms, but needs the answer like any newcomer.
-    if found.is_ok() && !Box::pin(joining::awaits_mail(node, team)).await {
-        return found;
+    if found.is_err() || Box::pin(joining::awaits_mail(node, team)).await {
+        // While this node was away, another member may have created the room, or added the user to it.
+        sync::catch_up(node, team, patience).await?;
+        found = resolve(node, typed, purpose).await;
     }
-    // While this node was away, another member may have created the room, or added the user to it.
-    sync::catch_up(node, team, patience).await?;
-    found = resolve(node, typed, purpose).await;
+    if let Ok(room) = &found
+        && Box::pin(departures::is_withheld(node, room)).await
+    {
+        Box::pin(sync::catch_up_all(node, patience)).await?;
+    }
     if !is_unknown(&found) || !sync::is_reachable(&node.team(team.to_owned()).await?) {
         return found;
     }
@@ -215,7 +219,7 @@ fn names_in(private: &PrivateTeamRoom) -> Vec<String> {
     private.members.iter().chain(&private.former).map(report::name).collect()
 }
 
-/// Returns the private rooms with this label or title. One that was left counts only if no other fits.
+/// Returns the private rooms with this label or title. One that was left or renamed counts only if no other fits.
 fn called<'a>(team: &'a Team, label: &str) -> Vec<&'a PrivateTeamRoom> {
     let mut fitting = Vec::new();
     for private in &team.private_rooms {
@@ -223,6 +227,12 @@ fn called<'a>(team: &'a Team, label: &str) -> Vec<&'a PrivateTeamRoom> {
         if !private.is_group && (private.label == label || has_title) {
             fitting.push(private);
         }
+    }
+    let is_renamed = |private: &PrivateTeamRoom| {
+        team.titles.get(&private.room).is_some_and(|title| !titles::is_alike(titles::shared_part(title), label))
+    };
+    if fitting.iter().any(|private| !private.is_left && !is_renamed(private)) {
+        fitting.retain(|private| !is_renamed(private));
     }
     // A familiar title must not lead quietly to the room that somebody left out still reads.
     for private in &team.private_rooms {

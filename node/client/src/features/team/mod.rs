@@ -1,6 +1,7 @@
 //! What users do with teams, in a chat, on the page or with a command.
 
 mod action;
+pub(crate) mod departures;
 pub mod files;
 pub mod groups;
 pub(crate) mod hiding;
@@ -10,13 +11,16 @@ pub mod mentions;
 mod name;
 pub(crate) mod newcomers;
 pub(crate) mod private;
+pub(crate) mod replacing;
 pub mod report;
 pub mod rooms;
 pub mod sync;
 pub mod titles;
 
 use distchat_crdt::team::Invitation;
-use distchat_node::{Lifetime, OpenInvitation, Person, RelayAddress, Role, RoomName, Secret, TeamChange, TeamError};
+use distchat_node::{
+    AuthorId, Lifetime, OpenInvitation, Person, RelayAddress, Role, RoomName, Secret, TeamChange, TeamError,
+};
 
 pub use self::action::TeamAction;
 pub use self::report::TeamReport;
@@ -101,6 +105,7 @@ pub async fn run(node: &Client, action: TeamAction) -> Result<TeamOutcome, Probl
             return cancel(node, team, which.expose()).await.map(TeamOutcome::Reported);
         }
         TeamAction::Remove { team, who, .. } => return remove(node, team, who).await.map(TeamOutcome::Reported),
+        TeamAction::Replace { team, who, key, .. } => Box::pin(replacing::run(node, team, &who, &key)).await?,
         TeamAction::Admin { team, who, off, .. } => {
             let person = people::team_member(node, &team, &who).await?;
             let (role, what) = if off { (Role::Member, "an ordinary member") } else { (Role::Admin, "an admin") };
@@ -155,10 +160,22 @@ async fn set_relay(node: &Client, team: String, typed: &Secret<String>) -> Resul
 async fn invite(node: &Client, team: String, who: &[String]) -> Result<Vec<TeamReport>, Problem> {
     let mut reports = Vec::new();
     for to in find_invitees(node, &team, who).await? {
-        node.invite_to_team(team.clone(), Some(to.author)).await?;
-        reports.push(TeamReport::InvitationSent { team: team.clone(), to });
+        let is_reachable = can_get_messages(node, to.author).await?;
+        let invitation = node.invite_to_team(team.clone(), Some(to.author)).await?;
+        let to_pass_on = if is_reachable { None } else { Some(invitation) };
+        reports.push(TeamReport::InvitationSent { team: team.clone(), to, to_pass_on });
     }
     Ok(reports)
+}
+
+/// Whether a direct message has a way to somebody: they are connected, or share a room or a team with the user.
+async fn can_get_messages(node: &Client, author: AuthorId) -> Result<bool, Problem> {
+    let is_connected = node.peers().iter().any(|peer| peer.author == Some(author));
+    if is_connected || !node.rooms_with(author).await?.is_empty() {
+        return Ok(true);
+    }
+    let teams = node.teams().await?;
+    Ok(teams.iter().any(|team| replacing::role_of(team, author).is_some()))
 }
 
 /// Whether an action shows the user to new people. An action that will fail for a wrong name does not.

@@ -53,14 +53,14 @@ pub(crate) async fn private_titles(node: &Client) -> BTreeMap<RoomName, String> 
     titles
 }
 
-/// Returns a warning for each private room of the user that one of these people gets back by joining the team again.
+/// Returns a warning for each private room of the user that one of these people was in before they left the team.
 pub(crate) fn return_warnings(team: &Team, invited: &[AuthorId]) -> Vec<String> {
     let mut warnings = Vec::new();
     for private in &team.private_rooms {
         for person in private.former.iter().filter(|person| invited.contains(&person.author)) {
             let room = shown(team, private);
             warnings.push(format!(
-                "on joining, {} can read {room} again, with all that was written meanwhile",
+                "{} stays out of {room} after joining, unless their computer has release 0.7: then they read all of it",
                 name(person)
             ));
         }

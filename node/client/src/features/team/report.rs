@@ -32,6 +32,8 @@ pub enum TeamReport {
     InvitationSent {
         team: String,
         to: Person,
+        /// The invitation, if a direct message has no way to them.
+        to_pass_on: Option<Secret<String>>,
     },
     PrivateRoomCreated {
         room: RoomName,
@@ -109,8 +111,17 @@ impl TeamReport {
                     )),
                 )
             }
-            Self::InvitationSent { team, to } => {
+            Self::InvitationSent { team, to, to_pass_on: None } => {
                 notice(format!("{} ({}) is invited to {team}", name(to), to.author.short()))
+            }
+            Self::InvitationSent { team, to, to_pass_on: Some(invitation) } => {
+                let text = format!(
+                    "{} ({}) is invited to {team}, but is not online here and shares no room with you, so pass this \
+                     invitation on to them; it works only for their key",
+                    name(to),
+                    to.author.short()
+                );
+                (vec![invitation.expose().clone()], Some(text))
             }
             Self::Removed { team, person, rooms, teams } => {
                 let mut shared: Vec<String> = rooms.iter().map(RoomName::to_string).collect();
@@ -136,6 +147,14 @@ impl TeamReport {
         (rows.iter().map(|row| visible(row).to_string()).collect(), notice)
     }
 
+    /// The invitation that the user has to pass on, if this report has one.
+    pub fn invitation(&self) -> Option<&str> {
+        match self {
+            Self::Invitation { text, .. } | Self::InvitationSent { to_pass_on: Some(text), .. } => Some(text.expose()),
+            _ => None,
+        }
+    }
+
     pub fn json(&self) -> Value {
         let events = |all: &[TeamEvent]| all.iter().map(event_json).collect::<Value>();
         match self {
@@ -156,8 +175,12 @@ impl TeamReport {
             Self::Invitation { team, id, text } => {
                 json!({"event": "team_invitation", "team": team, "id": id, "invitation": text})
             }
-            Self::InvitationSent { team, to } => {
-                json!({"event": "team_invitation_sent", "team": team, "to": to.author})
+            Self::InvitationSent { team, to, to_pass_on } => {
+                let mut object = json!({"event": "team_invitation_sent", "team": team, "to": to.author});
+                if let Some(invitation) = to_pass_on {
+                    object["invitation"] = json!(invitation);
+                }
+                object
             }
             Self::Removed { team, person, rooms, teams } => {
                 json!({"event": "team_removed", "team": team, "author": person.author, "shared_rooms": rooms, "shared_teams": teams})
@@ -190,7 +213,12 @@ fn team_json(team: &Team) -> Value {
 
 fn private_room_json(private: &PrivateTeamRoom) -> Value {
     let PrivateTeamRoom { room, label, is_group, is_left, members, former, .. } = private;
-    json!({"room": room, "label": label, "group": is_group, "left": is_left, "members": members, "former": former})
+    let mut object =
+        json!({"room": room, "label": label, "group": is_group, "left": is_left, "members": members, "former": former});
+    if private.is_withheld {
+        object["withheld"] = json!(true);
+    }
+    object
 }
 
 fn member_json(member: &TeamMember) -> Value {

@@ -27,9 +27,12 @@ fn is_other_member_online(team: &Team) -> bool {
     team.members.iter().any(|member| member.online && !member.own)
 }
 
-/// Whether this is a private room whose other members are all offline.
+/// Whether this is a private room that is withheld, or whose other members are all offline.
 fn is_deserted(team: &Team, room: &RoomName) -> bool {
     let Some(private) = team.private_rooms.iter().find(|private| private.room == *room) else { return false };
+    if private.is_withheld {
+        return true;
+    }
     let mut online = team.members.iter().filter(|member| member.online && !member.own);
     !online.any(|member| private.members.iter().any(|person| person.author == member.person.author))
 }
@@ -182,7 +185,7 @@ fn undelivered_warning(node: &Client, team: &Team, action: &TeamAction) -> Optio
     let has_reached_others = team.is_in_sync || is_other_member_online(team);
     let answers_mail = team.relay.is_some() && node.capabilities().joining_by_mail;
     let text = match action {
-        TeamAction::Remove { .. } if !unaware.is_empty() => {
+        _ if action.removes() && !unaware.is_empty() => {
             let how = if has_reached_others {
                 "when they are online again"
             } else {

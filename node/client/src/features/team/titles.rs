@@ -69,7 +69,7 @@ pub(super) fn is_without_somebody(title: &str, old_title: &str) -> bool {
 }
 
 /// Takes off what tells a title from another on this computer only: `(private)`, `(by Ana)` or `(2)`.
-fn shared_part(title: &str) -> &str {
+pub(super) fn shared_part(title: &str) -> &str {
     let Some((shared, suffix)) = title.strip_suffix(')').and_then(|rest| rest.rsplit_once(" (")) else { return title };
     let is_local = suffix == "private" || suffix.starts_with("by ") || suffix.parse::<u8>().is_ok();
     if is_local { shared } else { title }

@@ -10,7 +10,7 @@ use distchat_node::{
     AuthorId, Contact, Device, DeviceKind, HeldPeer, HomeGuard, Homes, LinkState, Move, RelayProposal, RoomName,
 };
 
-use super::{Answer, Question, former, old_key};
+use super::{Answer, Question, former, new_key, old_key, private_room};
 use crate::base::hints::Hints;
 use crate::base::room_kind::RoomKind;
 use crate::features::devices::DeviceAction;
@@ -75,15 +75,27 @@ impl Alert {
         Question { room: self.room.clone(), answers: self.answers.clone(), ..Question::new(self.title, &*self.text) }
     }
 
-    pub fn is_move_from(&self, room: &RoomName) -> bool {
+    fn is_move_from(&self, room: &RoomName) -> bool {
         self.moved.as_ref().is_some_and(|moved| moved.room == *room)
     }
 
-    /// Returns the question before a command in a room that others have moved on from, if its readers get something.
+    /// Whether the user is asked before they post in this room: others have moved on from it, or its other author has
+    /// replaced their key.
+    pub fn precedes_posts_in(&self, room: &RoomName) -> bool {
+        let offers_key = self.title == new_key::TITLE && room.is_conversation() && !self.answers.is_empty();
+        self.room.as_ref() == Some(room) && (self.moved.is_some() || offers_key)
+    }
+
+    /// Returns that question, if the room's readers get something by this command.
     pub(crate) fn before(&self, command: &Command) -> Option<Question> {
-        command
-            .is_for_readers()
-            .then(|| self.question().answer("stay in this room and go ahead anyway", command.clone()))
+        if !command.is_for_readers() {
+            return None;
+        }
+        // A retired key gets nothing, so there is no going ahead.
+        if self.moved.is_none() {
+            return Some(self.question());
+        }
+        Some(self.question().answer("stay in this room and go ahead anyway", command.clone()))
     }
 
     /// Returns what is said in place of that question.
@@ -122,6 +134,8 @@ pub async fn all(node: &Client, current: Option<&RoomName>) -> Vec<Alert> {
         alerts.push(Alert { hint: "/team, /team rename", ..alert });
     }
     if let Some(room) = current {
+        let of_private_room = Box::pin(private_room::alerts(node, room, &alerts)).await;
+        alerts.extend(of_private_room);
         alerts.extend(of_gaps(node, room).await);
     }
     alerts.extend(via::open_proposals(node).await.iter().map(proposed_relay));
@@ -154,6 +168,15 @@ pub async fn of_move_from(node: &Client, room: &RoomName) -> Option<Alert> {
         return None;
     }
     of_moves(node).await.into_iter().find(|alert| alert.is_move_from(room))
+}
+
+/// Returns the alert that [precedes posts](Alert::precedes_posts_in) in this room, if it has one.
+pub async fn before_posts_in(node: &Client, room: &RoomName) -> Option<Alert> {
+    if !room.is_conversation() {
+        return of_move_from(node, room).await;
+    }
+    let retired = private::retired(node).await;
+    retired.iter().map(|(contact, offered)| retirement(contact, offered)).find(|alert| alert.precedes_posts_in(room))
 }
 
 async fn of_moves(node: &Client) -> Vec<Alert> {
@@ -245,6 +268,10 @@ pub fn moved(room: RoomName, moves: &[Move]) -> Alert {
             .push("These are separate rooms. The first is the oldest: if all choose it, you stay together.".to_owned());
     }
     let follow = |moved: &Move| {
+        if let Some(fresh) = &moved.fresh_room {
+            let label = format!("go to the new room of {}", person(&moved.by));
+            return Some(Answer::to_alert(label, Command::Join(fresh.clone())));
+        }
         let invitation = moved.invitation?;
         let accept = PrivateAction::Accept(Some(invitation.id.to_string().into()));
         Some(Answer::to_alert(format!("join the new room of {}", person(&moved.by)), accept.into()))
@@ -252,7 +279,11 @@ pub fn moved(room: RoomName, moves: &[Move]) -> Alert {
     let mut answers: Vec<_> = named().filter_map(follow).collect();
     // Of two rival successors, everybody should choose the one that was made earlier.
     let is_worth_joining = |moved: &Move| moved.invitation.is_some() && (!moved.is_rival || moved.is_earlier);
-    let hint = if moves.iter().any(is_worth_joining) { "/accept or /dismiss" } else { "/dismiss" };
+    let mut hint = if moves.iter().any(is_worth_joining) { "/accept or /dismiss" } else { "/dismiss" };
+    if room.team().is_some() {
+        hint = "/leave or /dismiss";
+        answers.push(Answer::to_alert("leave this room", Command::Leave(None)).typed_as("/leave"));
+    }
     let stay = format!("stay in this {room}, and do not ask again");
     answers.push(Answer::to_alert(stay, PrivateAction::Dismiss.into()).typed_as("/dismiss"));
     let summary = named().map(moved_on_briefly).collect::<Vec<_>>().join("; ");
@@ -327,12 +358,12 @@ fn of_clone(clone: &Device) -> Alert {
 fn retirement(contact: &Contact, offered: &[AuthorId]) -> Alert {
     let name = nick(contact);
     let rebind = |key: &AuthorId| {
-        let label = format!("use the new key: {name} has told me that {} is theirs", key.short());
+        let label = new_key::answer_label(name, *key);
         Answer::to_alert(label, PrivateAction::Rebind { name: name.to_owned(), key: key.to_string() }.into())
     };
     let rivals = if offered.len() > 1 { ", and several keys claim to be the new one" } else { "" };
     Alert {
-        title: "replaced key",
+        title: new_key::TITLE,
         room: Some(contact.room.clone()),
         summary: format!("this person has replaced their key{rivals}"),
         text: format!("{}.", retired(contact, offered)),

@@ -6,7 +6,7 @@ use super::{Consent, Question};
 use crate::features::private::people;
 use crate::features::team::report::{name, names};
 use crate::features::team::titles::Titles;
-use crate::features::team::{TeamAction, team_of};
+use crate::features::team::{TeamAction, replacing, team_of};
 use crate::model::command::{Agreed, Command};
 use crate::rpc::{Client, MEMBERS, Problem};
 
@@ -41,6 +41,7 @@ pub(crate) async fn before(node: &Client, action: &mut TeamAction) -> Result<Opt
             duplicate_warning(&team, target)
         }
         TeamAction::Remove { team, who, .. } => Some(removal_warning(node, team, who).await?),
+        TeamAction::Replace { team, who, key, .. } => Some(replacement_warning(node, team, who, key).await?),
         TeamAction::Owner { team, who, .. } => Some(new_owner_warning(node, team, who).await?),
         TeamAction::Admin { team, who, off: true, .. } => demotion_warning(node, team, who).await?,
         TeamAction::Leave { team, .. } => leave_warning(node, team).await?,
@@ -97,6 +98,34 @@ async fn removal_warning(node: &Client, team: &str, who: &mut Vec<String>) -> Re
         text += &format!(" {undoing}");
     }
     Ok(Warning { text, change: format!("remove {people}") })
+}
+
+async fn replacement_warning(node: &Client, team: &str, who: &mut String, key: &str) -> Result<Warning, Problem> {
+    let known = node.team(team.to_owned()).await?;
+    let new = replacing::new_key(key)?;
+    let old = replacing::old_key(node, &known, who, new).await?;
+    *who = old.author.to_string();
+    if known.role == Some(Role::Member) {
+        return Err(TeamError::NeedsAdmin.into());
+    }
+    let owner = name(&old);
+    let mut text = format!(
+        "Whoever has the key {} will read all open rooms of {} as {owner}, so be sure that {owner} has told you of it.",
+        new.short(),
+        known.name
+    );
+    let retirements = node.retirements().await?;
+    let retirement = retirements.iter().find(|retirement| retirement.author == old.author);
+    let offered = retirement.map_or(&[][..], |retirement| &retirement.offered);
+    for other in offered.iter().filter(|other| **other != new) {
+        text +=
+            &format!(" The old key has named {other} as its replacement: one of the two is mistyped, or a thief's.");
+    }
+    if replacing::role_of(&known, old.author).is_some() {
+        let removal = removal_warning(node, team, &mut vec![who.clone()]).await?;
+        text += &format!(" The old key {} is removed: {}", old.author.short(), removal.text);
+    }
+    Ok(Warning { text, change: format!("replace the key of {owner}") })
 }
 
 async fn new_owner_warning(node: &Client, team: &str, who: &mut String) -> Result<Warning, Problem> {

@@ -96,7 +96,8 @@ impl Endpoint {
         // If the members have moved on, `distchat send` only warns. Nobody would read a hook's warning, so a hook refuses.
         // A rival is another successor of the same earlier room, so nobody has left this room for it.
         let is_of_room = |moved: &Move| moved.room == *room.name() && !moved.is_rival;
-        if RoomKind::of(room.name()).has_invitation() && node.moves().await?.iter().any(is_of_room) {
+        // In a team, a hook goes on posting as released, and its owner is told.
+        if RoomKind::of(room.name()) == RoomKind::Private && node.moves().await?.iter().any(is_of_room) {
             return Err(HookError::Moved(room.name().clone()));
         }
         Ok(room)

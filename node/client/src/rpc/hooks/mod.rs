@@ -153,6 +153,26 @@ impl Hooks {
         Ok(room)
     }
 
+    /// Points the hooks of one room at another, and returns them.
+    pub(crate) async fn move_all(&self, node: &Node, from: &RoomName, to: &RoomName) -> Result<Vec<Hook>, HookError> {
+        let target = Target::of(node, &node.open_to_post(to).await?);
+        let mut state = self.state(node).await?;
+        let mut saved = state.saved.clone();
+        let mut moved = Vec::new();
+        for hook in saved.hooks.iter_mut().filter(|hook| hook.target.display_name(node) == *from) {
+            hook.target = target.clone();
+            moved.push(hook.name.to_string());
+        }
+        if moved.is_empty() {
+            return Err(HookError::Unknown);
+        }
+        self.commit(node, &mut state, saved, None).await?;
+        drop(state);
+        let mut hooks = self.list(node).await?;
+        hooks.retain(|hook| hook.room == *to && moved.contains(&hook.name));
+        Ok(hooks)
+    }
+
     /// Serves all hooks on another address from now on.
     pub(crate) async fn listen(&self, node: &Node, address: SocketAddr) -> Result<(), HookError> {
         let mut state = self.state(node).await?;

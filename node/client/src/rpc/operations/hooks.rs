@@ -36,6 +36,13 @@ operations! {
         Ok(self.hooks.remove(&self.node, room.as_ref(), name.trim()).await?)
     }
 
+    /// Lets the hooks of a room post in another, with the same URLs. Returns them.
+    #[operation("hook-move", Once, answer = "hooks")]
+    fn move_hooks(&self, from: RoomName, to: RoomName) -> Vec<Hook> {
+        let room = self.node.join(&to).await?;
+        Ok(self.hooks.move_all(&self.node, &from, room.name()).await?)
+    }
+
     #[operation("hook-listen", Idempotent)]
     fn serve_hooks_on(&self, address: SocketAddr) {
         Ok(self.hooks.listen(&self.node, address).await?)

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use distchat_node::{
-    AuthorId, Key, Lifetime, Person, RelayAddress, RoomName, Secret, Team, TeamChange, TeamEvent, TwinRooms,
+    AuthorId, Key, Lifetime, Person, PrivateTeamRoom, RelayAddress, RoomName, Secret, Team, TeamChange, TeamEvent,
+    TwinRooms,
 };
 
 use super::ClientSession;
@@ -49,6 +50,17 @@ operations! {
     ) -> RoomName {
         let created = self.node.teams().create_private_room(&room, lifetime, &with).await?;
         Ok(created.name().clone())
+    }
+
+    #[operation("team-fresh-room", Once, answer = "room")]
+    fn create_fresh_room(&self, room: RoomName, with: Vec<AuthorId>, left_out: Vec<AuthorId>) -> RoomName {
+        let created = self.node.teams().create_fresh_room(&room, &with, &left_out).await?;
+        Ok(created.name().clone())
+    }
+
+    #[operation("team-describe-room", Read, answer = "private_room")]
+    fn private_team_room(&self, room: RoomName) -> PrivateTeamRoom {
+        Ok(self.node.teams().private_room(&room).await?)
     }
 
     #[operation("team-group", Idempotent, answer = "room")]
@@ -100,6 +112,11 @@ operations! {
     #[operation("team-change", Once)]
     fn change_team(&self, team: String, change: TeamChange) {
         Ok(self.node.teams().change(&team, change).await?)
+    }
+
+    #[operation("team-replace", Once)]
+    fn replace_team_key(&self, team: String, old: AuthorId, new: AuthorId) {
+        Ok(self.node.teams().replace_key(&team, old, new).await?)
     }
 
     #[operation("team-unreached", Read, answer = "people")]

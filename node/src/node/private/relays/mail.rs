@@ -41,6 +41,7 @@ use crate::{
 
 /// How many messages of the outbox are deposited in one round.
 const BATCH: usize = 256;
+const WEEK_MS: u64 = 7 * DAY_MS;
 /// The pause after a failure.
 pub(super) const RETRY: Duration = Duration::from_secs(10);
 
@@ -198,6 +199,7 @@ impl RemoteMailbox {
         let begun = self.slot.store.begin_mailbox(self.slot.number, self.id).await;
         let renewed = self.renew_move().await;
         begun.and(renewed)?;
+        self.renew_settings().await?;
         Ok(Some(0))
     }
 
@@ -266,11 +268,17 @@ impl RemoteMailbox {
     async fn deposit_outbox(&self) -> Result<bool, MailError> {
         let store = &self.slot.store;
         let room = self.slot.number;
+        let last_renewal = store.last_renewal(room).await?;
         let is_nick_renewed = store.renew_nick(room).await?;
         // The relay deletes old items, so the user's nick is deposited again once a day, with moves and invitations.
         if is_nick_renewed {
             self.renew_move().await?;
             Box::pin(self.renew_invitations()).await?;
+            // Every member does this, so once a week is enough.
+            let is_new_week = last_renewal.is_some_and(|(_, last_ms)| last_ms / WEEK_MS != now_ms() / WEEK_MS);
+            if is_new_week {
+                self.renew_settings().await?;
+            }
         }
         let topic = self.slot.id.topic();
         let account = self.client.account.read();
@@ -307,6 +315,16 @@ impl RemoteMailbox {
         let may_have_more = keys.len() < waiting.len() || waiting.len() == BATCH;
         // An earlier room needs a round with an empty outbox, to note that its move is deposited.
         Ok(may_have_more || self.slot.access.is_replaced)
+    }
+
+    /// Puts the title, the topic and the moves of a team's room into the outbox again, whoever has written them.
+    async fn renew_settings(&self) -> Result<(), StoreError> {
+        if self.slot.access.team().is_none() || self.slot.access.period.is_some() {
+            return Ok(());
+        }
+        let now = Timestamp::end_of_millis(now_ms());
+        let keys = self.slot.store.settings(self.slot.number, now).await?;
+        self.slot.store.deposit_again(self.slot.number, keys).await
     }
 
     /// Puts an earlier room's moves into the outbox again, and the envelopes for those who have not followed. The relay deletes

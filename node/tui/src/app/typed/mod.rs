@@ -81,7 +81,7 @@ impl App {
         let open_rooms: Vec<RoomName> = self.rooms.names().cloned().collect();
         let facts = Facts {
             open_rooms: &open_rooms,
-            moved: room.as_ref().and_then(|room| self.alerts.move_from(room)),
+            alert: room.as_ref().and_then(|room| self.alerts.before_posts_in(room)),
             expects_other_room: self.room_switch.is_room_in_doubt(),
             ..Facts::new(room.as_ref(), &self.node.teams)
         };

@@ -141,6 +141,10 @@ pub(super) fn waiting_advice(context: &Context, waiting: &[String]) -> String {
 /// Gives the new key's node time to tell the members, and says what is left to do.
 pub(super) async fn report(context: &mut Context, old: AuthorId, awaiting_handover: &[String]) -> Result<(), Failure> {
     let new = context.client.author();
+    let known = context.client.acquaintances(vec![old]).await?;
+    let nick = known.into_iter().find_map(|known| known.person.nick);
+    let is_one_word = |nick: &String| nick.chars().all(char::is_alphanumeric);
+    let who = nick.filter(is_one_word).unwrap_or_else(|| old.short());
     for name in context.client.teams().await?.into_iter().map(|team| team.name) {
         if awaiting_handover.contains(&name) {
             continue;
@@ -154,8 +158,8 @@ pub(super) async fn report(context: &mut Context, old: AuthorId, awaiting_handov
             // The new key has joined while the team waited.
             Some(_) => continue,
             None => format!(
-                "your new key is not in {name}: ask an admin to check that {} is gone, and to run `team invite {name} {new}`",
-                old.short()
+                "your new key is not in {name} yet: tell an admin in person that it is yours, and to run \
+                 `distchat team replace {name} {who} {new}`"
             ),
         };
         context.notice(advice).await?;

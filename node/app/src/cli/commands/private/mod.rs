@@ -72,7 +72,8 @@ pub(crate) enum PrivateVerb {
     /// Creates a new room, and invites all other members. Until they accept, the removed people can still read what
     /// they write. For a team, use `distchat team remove`.
     ///
-    /// For a team's private room, creates an empty one with the other members. The old room stays as it is.
+    /// For a team's private room, creates an empty one with the other members. The old room stays, and its members are
+    /// asked before they write there.
     Remove {
         /// The private room, such as p/team
         #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
@@ -105,7 +106,7 @@ pub(crate) enum PrivateVerb {
     /// Ignore a removal or a move, and stay in the old private room
     ///
     /// You are not told of it again. If you are already in the new room, name the old room to stop waiting for the
-    /// other members to follow.
+    /// other members to follow. In a team's private room, this also ends the warnings about former members.
     Dismiss {
         /// The private room, such as p/team
         #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]

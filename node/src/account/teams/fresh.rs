@@ -1,0 +1,89 @@
+//! Going on in a *fresh* unlisted room, without some members of the old one.
+//!
+//! The invariant: a move in an unlisted room only marks that room. Whoever is left out can post one, too, so no name,
+//! webhook or history passes on.
+
+use distchat_crdt::{AuthorId, RoomName, Topic, team::TeamId};
+
+use super::{adding, rooms};
+use crate::{
+    account::{
+        Account, Step,
+        intents::{self, IntentKind},
+        names::Mark,
+        observed::Observed,
+        rooms::RoomEntry,
+    },
+    model::{
+        private::{Move, PrivateError},
+        team::TeamError,
+    },
+};
+
+pub(super) fn create(
+    step: &mut Step<'_>,
+    team: TeamId,
+    old: Topic,
+    with: &[AuthorId],
+    left_out: Vec<AuthorId>,
+    observed: &Observed,
+) -> Result<(), PrivateError> {
+    if step.account.is_group(old) {
+        return Err(TeamError::FixedGroup.into());
+    }
+    rooms::check_not_withheld(&step.account, old)?;
+    let old = step.account.rooms.get(old).ok_or(PrivateError::NoInvitation)?.name.clone();
+    let label = RoomName::parse(old.expose().label()).map_err(|_| PrivateError::Label)?;
+    let lifetime = old.expose().lifetime();
+    let fresh = adding::create(step, team, &label, lifetime, with, observed)?;
+    // The announcement has this text only in a room that does not forget. Release 0.7 shows nothing else.
+    if lifetime.is_some() {
+        let text = intents::farewell(&old, &left_out, &observed.people);
+        step.intend(IntentKind::Farewell { room: old.clone(), text });
+    }
+    step.intend(IntentKind::Announce { room: old, successor: fresh.mark, left_out });
+    Ok(())
+}
+
+/// Returns the moves in the user's unlisted rooms that they have not dismissed, also their own.
+pub(in crate::account) fn open_moves(account: &Account, observed: &Observed) -> Vec<(Mark, Move)> {
+    let mut posted: Vec<_> = observed.moves.iter().collect();
+    posted.sort_by_key(|moved| moved.key);
+    let mut moves = Vec::new();
+    for moved in posted {
+        let mark = moved.content.successor;
+        let Some(room) = account.rooms.get(moved.room) else { continue };
+        let Some(team) = account.teams.state(room.team) else { continue };
+        let is_in_use = room.is_joined() && account.is_unlisted(moved.room) && !account.is_withheld(moved.room);
+        if !is_in_use || room.has_spent(mark) {
+            continue;
+        }
+        let is_usable = |fresh: &&RoomEntry| fresh.team == room.team && account.is_unlisted(fresh.topic());
+        let fresh = account.rooms.marked(&mark).filter(is_usable);
+        // Whoever has left the team since reads no longer.
+        let still_reading = moved.content.left_out.iter().filter(|author| team.members.contains_key(author));
+        let described = Move {
+            room: room.alias.name(),
+            by: observed.people.person(moved.author),
+            left_out: observed.people.persons(still_reading),
+            invitation: None,
+            is_rival: false,
+            is_earlier: false,
+            kept: Vec::new(),
+            relay: None,
+            fresh_room: fresh.map(|fresh| fresh.alias.name()),
+        };
+        moves.push((mark, described));
+    }
+    moves
+}
+
+pub(super) fn dismiss(account: &mut Account, team: TeamId, room: Topic, former: &[AuthorId], observed: &Observed) {
+    let record = account.teams.get_or_add(team);
+    let mut ids: Vec<[u8; 32]> = former.iter().map(|author| record.last_change(*author)).collect();
+    ids.extend(observed.moves_in(room).map(|moved| moved.content.successor));
+    let Some(entry) = account.rooms.get_mut(room) else { return };
+    for id in ids {
+        entry.spend(id);
+    }
+}

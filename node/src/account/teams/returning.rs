@@ -1,0 +1,102 @@
+//! What becomes of the user's unlisted rooms when they return to a team.
+//!
+//! The invariant: such a room is *withheld* until an invitation to it is dated after the return. The user can read what they
+//! have of it, but the node exchanges it with nobody. The members' gates let the user in, so this prevents only accidents.
+//!
+//! A room that is no longer withheld has the return's id among its spent invitations, which the user's devices share.
+
+use std::collections::BTreeSet;
+
+use distchat_crdt::{AuthorId, Topic, team::TeamId};
+
+use super::{TeamRecord, adding};
+use crate::{
+    account::{Account, Step, observed::Observed, rooms::RoomEntry},
+    model::team::returns::{self, Return},
+};
+
+/// Why the user cannot write in a withheld room.
+pub(super) const WITHHELD: &str =
+    "you were in it before you left the team, and get nothing new until one of its members adds you again";
+
+impl TeamRecord {
+    fn last_return(&self, who: AuthorId) -> Option<Return> {
+        returns::all(&self.roster).remove(&who)
+    }
+
+    /// Identifies somebody's last departure or return, so that the user can dismiss it in a room.
+    pub(crate) fn last_change(&self, who: AuthorId) -> [u8; 32] {
+        let id = match self.team().former.get(&who) {
+            Some(former) => former.revocations.first().map(|revocation| revocation.id().0),
+            None => self.last_return(who).map(|returned| returned.id),
+        };
+        id.unwrap_or(who.0)
+    }
+}
+
+impl Account {
+    pub(crate) fn withheld_rooms(&self) -> BTreeSet<Topic> {
+        self.teams.iter().flat_map(|record| self.withheld_in(record)).collect()
+    }
+
+    pub(crate) fn is_withheld(&self, room: Topic) -> bool {
+        let record = self.rooms.get(room).and_then(|entry| self.teams.get(entry.team?));
+        self.is_unlisted(room) && record.is_some_and(|record| self.withheld_in(record).contains(&room))
+    }
+
+    fn withheld_in(&self, record: &TeamRecord) -> Vec<Topic> {
+        let last_return = if record.withholds_rooms { record.last_return(self.me) } else { None };
+        let Some(last_return) = last_return else { return Vec::new() };
+        let of_team = self.rooms.iter().filter(|entry| entry.team == Some(record.id()));
+        let from_before = of_team.filter(|entry| !entry.has_spent(last_return.id));
+        from_before.map(RoomEntry::topic).filter(|room| self.is_unlisted(*room)).collect()
+    }
+}
+
+/// Ends the withholding of a room, or keeps a new one from being withheld.
+pub(super) fn release(account: &mut Account, team: TeamId, room: Topic) {
+    let last_return = account.teams.get(team).and_then(|record| record.last_return(account.me));
+    if let Some(last_return) = last_return
+        && let Some(entry) = account.rooms.get_mut(room)
+    {
+        entry.spend(last_return.id);
+    }
+}
+
+/// Releases the rooms to which an invitation is dated after the user's return. One of their own is from another device.
+pub(super) fn release_invited(account: &mut Account, observed: &Observed) {
+    let mut released = Vec::new();
+    for record in account.teams.iter() {
+        let Some(last_return) = record.last_return(account.me) else { continue };
+        let withheld = account.withheld_in(record);
+        for invitation in &observed.invitations {
+            let room = invitation.content.room.topic;
+            let is_after_return = invitation.key.time.millis() >= last_return.invited_ms;
+            if is_after_return && withheld.contains(&room) {
+                released.push((record.id(), room));
+            }
+        }
+    }
+    for (team, room) in released {
+        release(account, team, room);
+    }
+}
+
+/// Takes over an earlier release's account. Whoever has returned with that release keeps their rooms, and tells the members so.
+pub(in crate::account) fn upgrade(step: &mut Step<'_>) {
+    let me = step.account.me;
+    let outdated = step.account.teams.iter().filter(|record| !record.withholds_rooms);
+    let teams: Vec<TeamId> = outdated.map(TeamRecord::id).collect();
+    for team in teams {
+        let record = step.account.teams.get_or_add(team);
+        record.withholds_rooms = true;
+        let record = record.clone();
+        for room in step.account.withheld_in(&record) {
+            release(&mut step.account, team, room);
+            let joined = step.account.rooms.get(room).filter(|entry| entry.is_joined());
+            if let Some(name) = joined.map(|entry| entry.name.clone()) {
+                adding::intend_adding(step, name, vec![me], Vec::new());
+            }
+        }
+    }
+}
