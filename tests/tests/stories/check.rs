@@ -16,7 +16,7 @@ use super::{
     excuses::{Breach, Case, Meeting},
     model::{Duty, Post},
     player::Player,
-    step::{Act, Computer, Place, Room, Step},
+    step::{Act, Computer, Place, Room, Step, Word},
     view::{View, items},
 };
 
@@ -40,6 +40,8 @@ pub(super) enum Kind {
 #[derive(Clone)]
 pub(super) struct Finding {
     pub(super) kind: Kind,
+    /// The computer and the word, as far as it has them. They stay the same when a story is shortened.
+    pub(super) subject: (Option<Computer>, Option<Word>),
     pub(super) text: String,
 }
 
@@ -59,7 +61,8 @@ pub(super) struct Verdict {
 /// Ends at the first computer that has findings.
 pub(super) fn check(player: &mut Player) -> Verdict {
     let computers: Vec<Computer> = player.model.computers.keys().copied().collect();
-    let mut check = Check { player, delivered: Delivered::new(), verdict: Verdict::default() };
+    let mut check =
+        Check { player, delivered: Delivered::new(), shown_alone: BTreeSet::new(), verdict: Verdict::default() };
     for computer in &computers {
         check.play(*computer, Act::Stop);
     }
@@ -91,6 +94,8 @@ pub(super) fn check(player: &mut Player) -> Verdict {
 struct Check<'a> {
     player: &'a mut Player,
     delivered: Delivered,
+    /// The words that a rightful reader has shown while online alone.
+    shown_alone: BTreeSet<Word>,
     verdict: Verdict,
 }
 
@@ -112,7 +117,12 @@ impl Check<'_> {
             if verdict.findings.is_empty() || is_final || Instant::now() > deadline {
                 self.verdict.excuses.extend(verdict.excuses);
                 self.verdict.findings = verdict.findings;
-                return self.verdict.findings.is_empty();
+                let has_passed = self.verdict.findings.is_empty();
+                if !has_passed {
+                    // The script ends with what the computer has.
+                    self.player.world.run(computer, &["search", Word::COMMON, "-n", "1000"]);
+                }
+                return has_passed;
             }
             std::thread::sleep(Duration::from_secs(2));
         }
@@ -120,19 +130,22 @@ impl Check<'_> {
 
     fn look(&mut self, computer: Computer, meeting: Meeting) -> Verdict {
         let view = View::read(&self.player.world, computer);
-        let mut look = Look { player: self.player, computer, meeting, view: &view, verdict: Verdict::default() };
+        let within_reach = if meeting == Meeting::Together { self.shown_alone.clone() } else { BTreeSet::new() };
+        let verdict = Verdict::default();
+        let mut look = Look { player: self.player, computer, meeting, view: &view, within_reach, verdict };
         look.texts();
         let is_in_use = self.is_in_use(computer);
         if is_in_use {
             look.members();
             look.titles();
         }
+        self.shown_alone.extend(look.rightly_shown());
         let mut verdict = look.verdict;
         if is_in_use && verdict.findings.is_empty() {
             let mut comparison = Comparison { world: &mut self.player.world, computer, view: &view };
             for difference in comparison.differences(&mut self.delivered) {
                 let text = format!("{computer}, online {meeting:?}: {difference}");
-                verdict.findings.push(Finding { kind: Kind::Disagreement, text });
+                verdict.findings.push(Finding { kind: Kind::Disagreement, subject: (Some(computer), None), text });
             }
         }
         verdict
@@ -145,6 +158,8 @@ struct Look<'a> {
     computer: Computer,
     meeting: Meeting,
     view: &'a View,
+    /// The words that the other computers that are online have.
+    within_reach: BTreeSet<Word>,
     verdict: Verdict,
 }
 
@@ -160,14 +175,24 @@ impl Look<'_> {
         }
     }
 
+    /// Returns the words that this computer shows, and can pass on.
+    fn rightly_shown(&self) -> Vec<Word> {
+        let model = &self.player.model;
+        let is_current =
+            |post: &&Post| model.duty(self.computer, post) == Duty::MustHave && !self.is_told_of_earlier_group(post);
+        let words = model.posts.iter().filter(is_current).filter_map(|post| post.word);
+        words.filter(|word| self.view.shown.contains(word)).collect()
+    }
+
     fn must_have(&mut self, post: &Post) {
         let is_shown = |word| self.view.shown.contains(&word);
         let is_lacking = post.word.is_some_and(|word| !is_shown(word) && !self.player.model.is_replaced(word));
         let is_unchanged = post.replaces.is_some_and(is_shown);
-        if !(is_lacking || is_unchanged) || self.is_told_of_gap(post) {
+        if !(is_lacking || is_unchanged) || self.is_told_of_gap(post) || self.is_told_of_earlier_group(post) {
             return;
         }
-        let breach = Breach::Missing { post, has_room: self.has_room(post) };
+        let is_within_reach = post.word.is_some_and(|word| self.within_reach.contains(&word));
+        let breach = Breach::Missing { post, has_room: self.has_room(post), is_within_reach };
         let kind = if is_unchanged { Kind::NoEffect } else { Kind::Missing };
         self.report(kind, breach, &format!("lacks {post:?}"));
     }
@@ -176,7 +201,7 @@ impl Look<'_> {
         let Some(word) = post.word else { return };
         let is_here = self.view.shown.contains(&word) || self.view.on_disk.contains(&word);
         let is_thief = self.player.model.computers[&self.computer].stolen_at.is_some();
-        let is_named = self.player.sent[&word].warnings.contains(self.computer.owner.name());
+        let is_named = names_as_reader(&self.player.sent[&word].warnings, self.computer.owner.name());
         let was_warned = since.is_some() && is_named && !is_thief;
         if is_here && !was_warned {
             self.report(Kind::Leaked, Breach::Leaked { post, since }, &format!("has {post:?}"));
@@ -197,7 +222,16 @@ impl Look<'_> {
     fn is_told_of_gap(&self, post: &Post) -> bool {
         let own_history = self.room_name(post).and_then(|name| self.view.histories.get(name));
         let history = own_history.or(self.view.histories.get(GENERAL));
-        self.meeting == Meeting::InTurn && history.is_some_and(|history| history.tells_of_missing_days)
+        let is_told = history.is_some_and(|history| history.tells_of_missing_days);
+        let model = &self.player.model;
+        let needs_old_mail = model.is_beyond_relay(model.original_of(post).day) || !self.has_room(post);
+        self.meeting == Meeting::InTurn && is_told && needs_old_mail
+    }
+
+    fn is_told_of_earlier_group(&self, post: &Post) -> bool {
+        let history = self.room_name(post).and_then(|name| self.view.histories.get(name));
+        let is_told = history.is_some_and(|history| history.tells_of_nothing_new);
+        is_told && self.player.model.is_in_group_before_return(post, self.computer.owner)
     }
 
     fn members(&mut self) {
@@ -207,7 +241,7 @@ impl Look<'_> {
         let current = self.player.keys.iter().filter(|(person, _)| self.player.model.is_member(**person));
         let expected: BTreeSet<String> = current.map(|(_, key)| key.clone()).collect();
         if listed != expected {
-            self.add_finding(Kind::NoEffect, &format!("lists the members {listed:?}, and not {expected:?}"));
+            self.add_finding(Kind::NoEffect, None, &format!("lists the members {listed:?}, and not {expected:?}"));
         }
     }
 
@@ -221,7 +255,7 @@ impl Look<'_> {
             let has_title = self.view.team["titles"][name].as_str().is_some_and(|shown| shown.contains(&title.text));
             if is_here && is_reader && !has_title {
                 let text = format!("does not call {name} {:?}", title.text);
-                self.report(Kind::NoEffect, Breach::OldTitle { day: title.day }, &text);
+                self.report(Kind::NoEffect, Breach::OldTitle(title), &text);
             }
         }
     }
@@ -232,12 +266,18 @@ impl Look<'_> {
             Some(name) => {
                 self.verdict.excuses.insert(name);
             }
-            None => self.add_finding(kind, text),
+            None => self.add_finding(kind, breach.word(), text),
         }
     }
 
-    fn add_finding(&mut self, kind: Kind, text: &str) {
+    fn add_finding(&mut self, kind: Kind, word: Option<Word>, text: &str) {
         let text = format!("{}, online {:?}: {text}", self.computer, self.meeting);
-        self.verdict.findings.push(Finding { kind, text });
+        self.verdict.findings.push(Finding { kind, subject: (Some(self.computer), word), text });
     }
+}
+
+/// Whether one of the warnings says that the person with this name can still read.
+fn names_as_reader(warnings: &str, name: &str) -> bool {
+    let has_name = |warning: &str| warning.split(|letter: char| !letter.is_alphabetic()).any(|word| word == name);
+    warnings.lines().any(|warning| warning.contains("can still read") && has_name(warning))
 }

@@ -70,11 +70,11 @@ impl Draw {
                 self.possible_act(computer);
             }
         }
-        match self.random.below(10) {
-            0 => self.take(Step::At(computer, Act::Kill)),
-            1 | 2 => false,
-            _ => self.take(Step::At(computer, Act::Stop)),
-        };
+        let stays_on = self.one_in(5);
+        if !stays_on {
+            let end = if self.one_in(8) { Act::Kill } else { Act::Stop };
+            self.take(Step::At(computer, end));
+        }
     }
 
     fn possible_act(&mut self, computer: Computer) {
@@ -95,6 +95,7 @@ impl Draw {
         let rooms: Vec<RoomNumber> = self.model.rooms.keys().copied().collect();
         let room = if self.one_in(2) { self.last_room } else { self.pick(&rooms) };
         let is_disappearing = self.one_in(5);
+        let is_removed_first = self.one_in(2);
         let words: Vec<Word> = self.model.posts.iter().filter_map(|post| post.word).collect();
         let old = if words.is_empty() { word } else { self.pick(&words) };
         let form = self.pick(&[Form::Text, Form::Text, Form::Text, Form::Reply, Form::File]);
@@ -118,7 +119,7 @@ impl Draw {
             (2, Act::LinkLaptop),
             (2, Act::Backup),
             (8, Act::Restore),
-            (12, Act::ReplaceKey(person)),
+            (12, Act::ReplaceKey { person, is_removed_first }),
         ];
         let lots: Vec<&Act> = weighted.iter().flat_map(|(weight, act)| std::iter::repeat_n(act, *weight)).collect();
         self.pick(&lots).clone()
@@ -155,7 +156,7 @@ impl Draw {
                 self.last_room = room;
                 self.last_person = person;
             }
-            Step::At(_, Act::Remove(person) | Act::ReplaceKey(person)) => self.last_person = person,
+            Step::At(_, Act::Remove(person) | Act::ReplaceKey { person, .. }) => self.last_person = person,
             _ => {}
         }
     }

@@ -2,8 +2,9 @@
 //! `DISTCHAT_UNEXCUSED`, a list of their names, makes entries fail.
 
 use super::{
-    model::{Model, Post, Time},
-    step::{Computer, Person, Room},
+    model::{Model, Post, Time, Title},
+    step::{Computer, Person, Room, Word},
+    world::has_earlier_release,
 };
 
 /// How the computers have been online before a check.
@@ -18,15 +19,24 @@ pub(super) enum Breach<'a> {
     Missing {
         post: &'a Post,
         has_room: bool,
+        /// Whether another computer that is online shows it.
+        is_within_reach: bool,
     },
     /// `since` is when the reader's right has ended.
     Leaked {
         post: &'a Post,
         since: Option<Time>,
     },
-    OldTitle {
-        day: u32,
-    },
+    OldTitle(&'a Title),
+}
+
+impl Breach<'_> {
+    pub(super) fn word(self) -> Option<Word> {
+        match self {
+            Self::Missing { post, .. } | Self::Leaked { post, .. } => post.word.or(post.replaces),
+            Self::OldTitle(_) => None,
+        }
+    }
 }
 
 pub(super) struct Case<'a> {
@@ -51,50 +61,32 @@ pub(super) const EXCUSES: &[Excuse] = &[
         applies: |case| matches!(case.breach, Breach::Leaked { post, since: Some(end) } if post.unheard.contains(&end)),
     },
     Excuse {
-        name: "old-room",
-        document: "docs/reference/commands.md",
-        quote: "Cy still reads the old one",
-        applies: |case| {
-            let Breach::Leaked { post: Post { room: Room::Team(room), .. }, since: Some(_) } = case.breach else {
-                return false;
-            };
-            case.model.rooms[room].shut_out == Some(case.reader.owner) && case.model.is_in_use(case.reader)
-        },
-    },
-    Excuse {
-        name: "return",
-        document: "SECURITY.md",
-        quote: "Somebody who is invited to the team again gets their private rooms back",
-        applies: |case| {
-            let Breach::Leaked { post, since: Some(_) } = case.breach else { return false };
-            let returned_at = case.model.people[&case.reader.owner].returned_at;
-            let is_stolen = case.model.computers[&case.reader].stolen_at.is_some();
-            !case.model.is_open(&post.room) && returned_at.is_some() && !is_stolen
-        },
-    },
-    Excuse {
-        name: "retired-key",
+        name: "unheard-retirement",
         document: "SECURITY.md",
         quote: "Those who have not heard of a retirement, and earlier releases, go on sending to the key.",
         applies: |case| {
-            let (Breach::Leaked { post, since: Some(_) } | Breach::Missing { post, .. }) = case.breach else {
+            let Breach::Missing { post: post @ Post { room: Room::Between(_), .. }, .. } = case.breach else {
                 return false;
             };
-            let Room::Between(people) = &post.room else { return false };
-            let is_to_new_key = |person: &Person| {
-                let replaced_at = case.model.people[person].key_replaced_at;
-                *person != post.writer.owner && replaced_at.is_some_and(|time| time < post.time)
-            };
-            people.contains(&case.reader.owner) && is_to_new_key(&case.reader.owner)
+            let Some(replaced_at) = case.model.people[&case.reader.owner].key_replaced_at else { return false };
+            post.unheard.contains(&replaced_at) || has_earlier_release(post.writer.owner)
         },
     },
     Excuse {
-        name: "old-title",
-        document: "docs/reference/relay.md",
-        quote: "Older history comes from any member who is online.",
+        name: "earlier-release",
+        document: "SECURITY.md",
+        quote: "Release 0.7 does neither.",
         applies: |case| {
-            let Breach::OldTitle { day } = case.breach else { return false };
-            case.meeting == Meeting::InTurn && case.model.is_beyond_relay(day)
+            let (room, is_leak) = match case.breach {
+                Breach::Leaked { post, since: Some(_) } => (&post.room, true),
+                Breach::Missing { post, .. } => (&post.room, false),
+                _ => return false,
+            };
+            let is_inside = |person: Person| match room {
+                Room::Team(number) => is_leak && case.model.stay(person, *number).is_some(),
+                Room::Between(people) => people.contains(&person) && case.has_returned_or_is_stolen(),
+            };
+            Person::ALL.into_iter().any(|person| has_earlier_release(person) && is_inside(person))
         },
     },
     Excuse {
@@ -103,8 +95,13 @@ pub(super) const EXCUSES: &[Excuse] = &[
         quote: "It has your earlier conversations, notes and files",
         applies: |case| {
             let Breach::Missing { post, .. } = case.breach else { return false };
-            let replaced_at = case.model.people[&case.reader.owner].key_replaced_at;
-            is_direct(&post.room) && replaced_at.is_some_and(|time| time > post.time)
+            let Room::Between(people) = &post.room else { return false };
+            let is_later = |time: Option<Time>| time.is_some_and(|time| time > post.time);
+            let has_new_key = |person: &Person| is_later(case.model.people[person].key_replaced_at);
+            // A restored computer gets its conversations back from the other person's current profile.
+            let is_restored = is_later(case.model.computers[&case.reader].restored_at);
+            let is_in_old_profile = has_new_key(&case.reader.owner) || (is_restored && people.iter().any(has_new_key));
+            is_direct(&post.room) && is_in_old_profile
         },
     },
     Excuse {
@@ -143,10 +140,18 @@ pub(super) const EXCUSES: &[Excuse] = &[
         document: "docs/guide/connecting.md",
         quote: "Nobody else has it yet. Leave DistributedChat running until a colleague is online.",
         applies: |case| {
-            let Breach::Missing { post, .. } = case.breach else { return false };
-            let has_left_room = !case.model.is_reader(post.writer.owner, &post.room);
-            let is_writer_gone = has_left_room || case.model.has_changed_since(post.writer, post.time);
-            is_writer_gone && (post.may_be_unsent || case.model.is_beyond_relay(post.day))
+            let model = case.model;
+            match case.breach {
+                Breach::Missing { post, is_within_reach: false, .. } => {
+                    let has_left_room = !model.is_reader(post.writer.owner, &post.room);
+                    let is_writer_gone = has_left_room || model.has_changed_since(post.writer, post.time);
+                    is_writer_gone && (post.may_be_unsent || model.is_beyond_relay(post.day))
+                }
+                Breach::OldTitle(title) => {
+                    model.has_changed_since(title.writer, title.time) && model.is_beyond_relay(title.day)
+                }
+                _ => false,
+            }
         },
     },
     Excuse {
@@ -161,7 +166,10 @@ pub(super) const EXCUSES: &[Excuse] = &[
                 let membership = &case.model.people[person];
                 [membership.left_at, membership.key_replaced_at].into_iter().flatten().any(|time| time > post.time)
             };
-            case.meeting == Meeting::InTurn && is_direct(&post.room) && people.iter().any(has_gone)
+            let has_two_computers = case.model.computers.contains_key(&case.reader.owner.laptop());
+            let is_restored = case.model.computers[&case.reader].restored_at.is_some();
+            let is_direct_with_former = is_direct(&post.room) && people.iter().any(has_gone);
+            case.meeting == Meeting::InTurn && (has_two_computers || is_restored) && is_direct_with_former
         },
     },
 ];
@@ -174,9 +182,14 @@ impl Case<'_> {
         allowed.find(|excuse| (excuse.applies)(self)).map(|excuse| excuse.name)
     }
 
+    fn has_returned_or_is_stolen(&self) -> bool {
+        let has_returned = self.model.people[&self.reader.owner].returned_at.is_some();
+        has_returned || self.model.computers[&self.reader].stolen_at.is_some()
+    }
+
     /// If the reader lacks a whole private room or group message, returns who has invited them, and when.
     fn lacked_invitation(&self) -> Option<(Computer, Time)> {
-        let Breach::Missing { post, has_room: false } = self.breach else { return None };
+        let Breach::Missing { post, has_room: false, .. } = self.breach else { return None };
         match &post.room {
             Room::Team(room) => self.model.stay(self.reader.owner, *room).map(|stay| (stay.added_by, stay.added_at)),
             room if is_direct(room) => None,

@@ -32,7 +32,15 @@ use self::{
 struct Playing {
     verdict: Verdict,
     script: Script,
-    refusals: usize,
+    attempts: usize,
+    refused: Vec<Step>,
+}
+
+impl Playing {
+    fn findings(&self) -> String {
+        let findings: Vec<String> = self.verdict.findings.iter().map(ToString::to_string).collect();
+        findings.join("\n")
+    }
 }
 
 /// Returns `None` if this machine cannot play stories.
@@ -46,22 +54,24 @@ fn play(steps: &[Step]) -> Option<Playing> {
         check::check(&mut player)
     }));
     let verdict = played.unwrap_or_else(|panic| {
-        let text = panic.downcast_ref::<String>().cloned().unwrap_or_default();
-        Verdict { findings: vec![Finding { kind: Kind::Failed, text }], ..Verdict::default() }
+        let literal = panic.downcast_ref::<&str>().map(ToString::to_string);
+        let text = literal.or_else(|| panic.downcast_ref::<String>().cloned()).unwrap_or_default();
+        Verdict { findings: vec![Finding { kind: Kind::Failed, subject: (None, None), text }], ..Verdict::default() }
     });
-    Some(Playing { verdict, script: player.world.script.clone(), refusals: player.refusals })
+    Some(Playing { verdict, script: player.world.whole_script(), attempts: player.attempts, refused: player.refused })
 }
 
-/// Leaves out ever smaller parts of a story, as long as it has a finding of the same kind.
+/// Leaves out ever smaller parts of a story, as long as it keeps its first finding.
 fn shorten(mut steps: Vec<Step>, mut failure: Playing) -> Playing {
-    let kind = failure.verdict.findings[0].kind;
+    let first = failure.verdict.findings[0].clone();
+    let is_first = |finding: &Finding| finding.kind == first.kind && finding.subject == first.subject;
     let deadline = Instant::now() + Duration::from_secs(60 * setting("DISTCHAT_SHORTEN_MINUTES", 5));
     let mut length = steps.len() / 2;
     let mut end = steps.len();
     while length > 0 && Instant::now() < deadline {
         let start = end.saturating_sub(length);
         let shorter = [&steps[..start], &steps[end..]].concat();
-        let is_alike = |playing: &Playing| playing.verdict.findings.iter().any(|finding| finding.kind == kind);
+        let is_alike = |playing: &Playing| playing.verdict.findings.iter().any(is_first);
         if let Some(playing) = play(&shorter).filter(is_alike) {
             steps = shorter;
             failure = playing;
@@ -80,16 +90,20 @@ fn passes(seed: u64) -> bool {
     let start = Instant::now();
     let steps = draw::story(seed);
     let Some(playing) = play(&steps) else { return true };
-    let Playing { verdict, refusals, .. } = &playing;
-    let summary = format!("{} steps, {refusals} refused, excuses {:?}", steps.len(), verdict.excuses);
+    let Playing { verdict, attempts, refused, .. } = &playing;
+    let summary = format!("{} of {attempts} acts refused, excuses {:?}", refused.len(), verdict.excuses);
+    // A program that refuses everything would have nothing to lose.
+    if refused.len() > attempts / 3 {
+        eprintln!("story {seed} fails: {summary}\n{refused:?}\n");
+        return false;
+    }
     if verdict.findings.is_empty() {
         eprintln!("story {seed} passes in {} s: {summary}", start.elapsed().as_secs());
-        // A program that refuses everything would have nothing to lose.
-        return *refusals < steps.len() / 4;
+        return true;
     }
+    eprintln!("story {seed} fails: {summary}\n{}\n", playing.findings());
     let shortest = shorten(steps, playing);
-    let findings: Vec<String> = shortest.verdict.findings.iter().map(ToString::to_string).collect();
-    eprintln!("story {seed} fails: {summary}\n{}\n\n{}\n", findings.join("\n"), shortest.script);
+    eprintln!("story {seed}, shortened:\n{}\n\n{}\n", shortest.findings(), shortest.script);
     false
 }
 

@@ -66,6 +66,8 @@ pub(super) struct Stay {
 #[derive(Clone)]
 pub(super) struct Title {
     pub(super) text: String,
+    pub(super) writer: Computer,
+    pub(super) time: Time,
     pub(super) day: u32,
 }
 
@@ -74,7 +76,7 @@ pub(super) struct TeamRoom {
     pub(super) is_disappearing: bool,
     /// `None` for an open room.
     pub(super) stays: Option<BTreeMap<Person, Stay>>,
-    pub(super) shut_out: Option<Person>,
+    shut_out: Option<Person>,
     pub(super) title: Option<Title>,
 }
 
@@ -137,12 +139,23 @@ impl Model {
         self.rooms.get(&room)?.stays.as_ref()?.get(&person)
     }
 
-    pub(super) fn is_open(&self, room: &Room) -> bool {
-        matches!(room, Room::Team(number) if self.rooms[number].stays.is_none())
+    /// Whether a post may be in a group message that was begun before somebody left the team and returned.
+    pub(super) fn is_in_group_before_return(&self, post: &Post, person: Person) -> bool {
+        let Membership { left_at: Some(left_at), returned_at: Some(returned_at), .. } = self.people[&person] else {
+            return false;
+        };
+        let is_group = matches!(&post.room, Room::Between(people) if people.len() > 2);
+        let original = self.original_of(post);
+        is_group && (original.time < returned_at || original.unheard.contains(&left_at))
     }
 
     pub(super) fn post_of(&self, word: Word) -> Option<&Post> {
         self.posts.iter().find(|post| post.word == Some(word))
+    }
+
+    /// Returns the message that a post changes, or else the post itself.
+    pub(super) fn original_of<'a>(&'a self, post: &'a Post) -> &'a Post {
+        post.replaces.and_then(|word| self.post_of(word)).unwrap_or(post)
     }
 
     pub(super) fn is_replaced(&self, word: Word) -> bool {
@@ -225,7 +238,9 @@ impl Model {
             Act::LeaveTeam => me != Person::Ann && state.is_running,
             Act::LinkLaptop => me != Person::Dee && !self.computers.contains_key(&me.laptop()),
             Act::Restore => state.backup.is_some(),
-            Act::ReplaceKey(person) => is_owner_online && is_colleague(person) && self.is_in_use(person.laptop()),
+            Act::ReplaceKey { person, .. } => {
+                is_owner_online && is_colleague(person) && self.is_in_use(person.laptop())
+            }
         }
     }
 
@@ -266,7 +281,7 @@ impl Model {
                 if self.computers[computer].is_running && !matches!(act, Act::Stop | Act::Kill) {
                     self.catch_up(*computer);
                 }
-                if matches!(act, Act::ShutOut { .. } | Act::Remove(_) | Act::LeaveTeam | Act::ReplaceKey(_)) {
+                if matches!(act, Act::ShutOut { .. } | Act::Remove(_) | Act::LeaveTeam | Act::ReplaceKey { .. }) {
                     self.note_departure(*computer);
                 }
                 self.apply_act(*computer, act);
@@ -296,7 +311,8 @@ impl Model {
                 self.rooms.insert(*room, TeamRoom { is_disappearing: *is_disappearing, stays, ..TeamRoom::default() });
             }
             Act::Rename { room, title } => {
-                self.room_mut(*room).title = Some(Title { text: title.clone(), day: self.day });
+                self.room_mut(*room).title =
+                    Some(Title { text: title.clone(), writer: computer, time: now, day: self.day });
             }
             Act::Add { room, person } => {
                 self.stays_mut(*room).insert(*person, stay);
@@ -327,7 +343,7 @@ impl Model {
                 state.unheard = state.backup.clone().unwrap();
                 state.restored_at = Some(now);
             }
-            Act::ReplaceKey(person) => {
+            Act::ReplaceKey { person, .. } => {
                 self.stop(person.desktop());
                 self.stop(person.laptop());
                 self.state_mut(person.desktop()).backup = None;

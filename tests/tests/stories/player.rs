@@ -27,13 +27,23 @@ pub(super) struct Player {
     pub(super) sent: BTreeMap<Word, Sent>,
     /// The current keys of those who have ever joined.
     pub(super) keys: BTreeMap<Person, String>,
-    pub(super) refusals: usize,
+    /// How many acts were tried, apart from starting and stopping.
+    pub(super) attempts: usize,
+    pub(super) refused: Vec<Step>,
 }
 
 impl Player {
     pub(super) fn new(world: World) -> Self {
         let room_names = BTreeMap::from([(GENERAL, team::GENERAL.to_owned())]);
-        Self { world, model: Model::new(), room_names, sent: BTreeMap::new(), keys: BTreeMap::new(), refusals: 0 }
+        Self {
+            world,
+            model: Model::new(),
+            room_names,
+            sent: BTreeMap::new(),
+            keys: BTreeMap::new(),
+            attempts: 0,
+            refused: Vec::new(),
+        }
     }
 
     pub(super) fn found_team(&mut self) {
@@ -57,7 +67,7 @@ impl Player {
         if is_done {
             self.model.apply(step);
         } else {
-            self.refusals += 1;
+            self.refused.push(step.clone());
         }
     }
 
@@ -66,6 +76,9 @@ impl Player {
     fn act(&mut self, computer: Computer, act: &Act) -> bool {
         if self.world.is_running(computer) && !matches!(act, Act::Stop | Act::Kill) {
             self.sync(computer, team::GENERAL);
+        }
+        if !matches!(act, Act::Start(_) | Act::Stop | Act::Kill) {
+            self.attempts += 1;
         }
         match act {
             Act::Write { room, word, form } => return self.write(computer, room, *word, *form),
@@ -109,7 +122,7 @@ impl Player {
                 self.world.lose_disk(computer);
                 self.world.run(computer, &["restore", &file]).expect_success();
             }
-            Act::ReplaceKey(person) => self.replace_key(computer, *person),
+            Act::ReplaceKey { person, is_removed_first } => self.replace_key(computer, *person, *is_removed_first),
         }
         true
     }
@@ -143,24 +156,34 @@ impl Player {
     }
 
     fn write(&mut self, computer: Computer, room: &Room, word: Word, form: Form) -> bool {
-        let room = self.room_name(computer.owner, room);
+        let name = self.room_name(computer.owner, room);
+        let mut outcome = self.post(computer, &name, word, form);
+        if let Some(person) = replaced_addressee(computer.owner, room, &outcome) {
+            let key = self.keys[&person].clone();
+            self.world.run(computer, &["rebind", person.name(), &key]).expect_success();
+            outcome = self.post(computer, &name, word, form);
+        }
         let text = word.text();
-        let outcome = match form {
-            Form::Text => self.world.run(computer, &["send", &room, &text]),
-            Form::Reply => self.world.enter(computer, &room, &format!("/reply {text}")),
-            Form::File => {
-                let file = self.world.path(computer, "file.txt");
-                self.world.script.line(format!("echo {word} >{}", self.world.script.quote(&[&file])));
-                fs::write(&file, format!("{word}\n")).unwrap();
-                self.world.run(computer, &["share", &room, &file, "--caption", &text])
-            }
-        };
         let has_text = |object: &&serde_json::Value| object["text"] == text || object["caption"] == text;
         let Some(message) = outcome.objects.iter().find(has_text) else { return false };
         let [id, room] = ["id", "room"].map(|field| message[field].as_str().unwrap().to_owned());
         self.world.script.capture(&word.to_string(), "id", &id);
         self.sent.insert(word, Sent { id, room, warnings: outcome.stderr });
         true
+    }
+
+    fn post(&mut self, computer: Computer, room: &str, word: Word, form: Form) -> Outcome {
+        let text = word.text();
+        match form {
+            Form::Text => self.world.run(computer, &["send", room, &text]),
+            Form::Reply => self.world.enter(computer, room, &format!("/reply {text}")),
+            Form::File => {
+                let file = self.world.path(computer, "file.txt");
+                self.world.script.line(format!("echo {word} >{}", self.world.script.quote(&[&file])));
+                fs::write(&file, format!("{word}\n")).unwrap();
+                self.world.run(computer, &["share", room, &file, "--caption", &text])
+            }
+        }
     }
 
     fn change(&mut self, computer: Computer, old: Word, new: Option<Word>) -> bool {
@@ -221,12 +244,21 @@ impl Player {
         self.world.run(admin, &["team", "remove", "acme", &who, "--yes"]).expect_success();
     }
 
-    fn replace_key(&mut self, admin: Computer, person: Person) {
+    fn replace_key(&mut self, admin: Computer, person: Person, is_removed_first: bool) {
+        let desktop = person.desktop();
         self.world.stop(person.laptop());
-        self.world.stop(person.desktop());
-        self.remove(admin, person);
-        self.world.run(person.desktop(), &["retire", "--yes"]).expect_success();
-        self.admit(admin, person);
+        self.world.stop(desktop);
+        if is_removed_first {
+            self.remove(admin, person);
+        }
+        self.world.run(desktop, &["retire", "--yes"]).expect_success();
+        self.read_key(person);
+        let key = self.keys[&person].clone();
+        self.world.run(admin, &["team", "replace", "acme", person.name(), &key, "--yes"]).expect_success();
+        eventually("the new key is a member", || {
+            self.world.run(desktop, &["team"]).field("teams")[0]["standing"] == "member"
+        });
+        self.sync(admin, team::GENERAL);
     }
 
     fn read_key(&mut self, person: Person) {
@@ -251,4 +283,13 @@ impl Player {
             }
         }
     }
+}
+
+/// Returns the addressee of a direct message that was refused because they have a new key.
+fn replaced_addressee(writer: Person, room: &Room, outcome: &Outcome) -> Option<Person> {
+    let Room::Between(people) = room else { return None };
+    let said = format!("{:?} {}", outcome.objects, outcome.stderr);
+    let is_refused = said.contains("has replaced their key") && !said.contains(Word::COMMON);
+    let addressee = people.iter().find(|person| **person != writer)?;
+    (is_refused && people.len() == 2).then_some(*addressee)
 }

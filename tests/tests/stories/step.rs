@@ -150,5 +150,8 @@ pub(super) enum Act {
     /// The computer's disk is lost, and its last backup restored.
     Restore,
     /// Somebody's laptop is stolen. They and the owner, at this computer, follow the guide.
-    ReplaceKey(Person),
+    ReplaceKey {
+        person: Person,
+        is_removed_first: bool,
+    },
 }

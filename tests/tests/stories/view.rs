@@ -37,6 +37,7 @@ pub(super) struct History {
     /// The messages of the story. Deleted ones have no word, and are left out.
     pub(super) messages: Vec<Value>,
     pub(super) tells_of_missing_days: bool,
+    pub(super) tells_of_nothing_new: bool,
 }
 
 pub(super) struct View {
@@ -67,10 +68,11 @@ impl View {
         for room in rooms {
             let outcome = world.ask(computer, &["history", &room, "-n", "1000"], "");
             let tells_of_missing_days = outcome.stderr.contains("may be missing");
+            let tells_of_nothing_new = outcome.stderr.contains("you get nothing new here");
             let mut messages = outcome.objects;
             messages.retain(|message| !words_in(message).is_empty());
             shown.extend(messages.iter().flat_map(words_in));
-            histories.insert(room, History { messages, tells_of_missing_days });
+            histories.insert(room, History { messages, tells_of_missing_days, tells_of_nothing_new });
         }
 
         let mut on_disk = BTreeSet::new();

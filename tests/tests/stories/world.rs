@@ -14,6 +14,10 @@ use super::{
     step::{Computer, Person, Place},
 };
 
+pub(super) fn has_earlier_release(person: Person) -> bool {
+    person == Person::Dee && std::env::var_os("DISTCHAT_OTHER_BIN").is_some()
+}
+
 /// A command that has ended.
 pub(super) struct Outcome {
     pub(super) code: Option<i32>,
@@ -80,7 +84,7 @@ impl World {
 
     pub(super) fn launch(&self, computer: Computer) -> Launch {
         let mut launch = self.net.host(host(computer)).chat(&computer.to_string());
-        if computer.owner == Person::Dee && std::env::var_os("DISTCHAT_OTHER_BIN").is_some() {
+        if has_earlier_release(computer.owner) {
             launch = release::other(launch);
         }
         if self.day > 0 { launch.clock(&format!("+{}d", self.day)) } else { launch }
@@ -180,6 +184,16 @@ impl World {
         self.script.line(format!("{} >link.json & sleep 2", self.command_line(desktop, &["link", "--yes"])));
         self.script.line(format!("{} \"$(field code <link.json)\"", self.command_line(laptop, &["link"])));
         devices::link(&self.launch(desktop), &self.launch(laptop));
+    }
+
+    /// Returns the script so far, with lines that end its processes.
+    pub(super) fn whole_script(&self) -> Script {
+        let mut script = self.script.clone();
+        for computer in self.daemons.keys() {
+            script.line(format!("signal TERM {computer}"));
+        }
+        script.line("stop_relay".to_owned());
+        script
     }
 
     pub(super) fn lose_disk(&mut self, computer: Computer) {
