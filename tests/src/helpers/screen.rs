@@ -53,7 +53,8 @@ pub fn sit(launch: Launch, size: (u16, u16)) -> Terminal {
 
 /// Returns whether a room is shown, and the node knows its state.
 fn in_a_room(screen: &Screen) -> bool {
-    screen.row(0).len() > 1 && (bar(screen).contains("alone") || bar(screen).contains("in sync"))
+    let is_state_known = ["alone", "in sync", "relay connected"].iter().any(|state| bar(screen).contains(state));
+    screen.row(0).len() > 1 && is_state_known
 }
 
 /// Returns the status bar, if the input takes one row.

@@ -16,6 +16,28 @@ pub fn create_team(chats: &[&Chat], options: &str) {
     greet(chats);
 }
 
+/// Creates `acme` with a relay, and lets the others join. Afterwards all know each other, and no program of theirs runs.
+pub fn create_remote_team(relay_address: &str, owner: &Launch, others: &[&Launch]) {
+    run(owner, &["team", "create", "acme", "--via", relay_address]);
+    let mut owners_chat = owner.clone().start();
+    for &member in others {
+        let mut chat = member.clone().start();
+        accept(&chat, &invite(&owners_chat));
+        chat.stop();
+    }
+    owners_chat.stop();
+    for member in others {
+        fetch(member, GENERAL);
+    }
+}
+
+/// Returns the texts of a room, after catching up with the relay.
+#[track_caller]
+pub fn fetch(reader: &Launch, room: &str) -> Vec<String> {
+    let printed = run(reader, &["history", room, "--sync"]);
+    printed.iter().filter_map(|object| object["text"].as_str()).map(str::to_owned).collect()
+}
+
 pub fn invite(admin: &Chat) -> String {
     admin.ask("/team invite acme", "team_invitation")["invitation"].as_str().unwrap().to_owned()
 }

@@ -7,7 +7,7 @@ use distchat_tests::{
         devices::link,
         disk::is_on_disk,
         relay::{LocalRelay, remote},
-        team::{accept, create_room, invite},
+        team::{create_remote_team, create_room, fetch},
         wait::wait_line,
     },
 };
@@ -25,22 +25,9 @@ fn team() -> Team {
     let desktop = patient(&home.chat("ann").nick("ann"));
     let laptop = patient(&home.chat("laptop"));
     let [bob, cyd] = ["bob", "cyd"].map(|name| patient(&remote(name)));
-    run(&desktop, &["team", "create", "acme", "--via", &relay.address]);
-    let mut owner = desktop.clone().start();
-    for member in [&bob, &cyd] {
-        let mut chat = member.clone().start();
-        accept(&chat, &invite(&owner));
-        chat.stop();
-    }
-    owner.stop();
+    create_remote_team(&relay.address, &desktop, &[&bob, &cyd]);
     link(&desktop, &laptop);
     Team { relay, desktop, laptop, bob }
-}
-
-#[track_caller]
-fn fetch(reader: &Launch, room: &str) -> Vec<String> {
-    let printed = run(reader, &["history", room, "--sync"]);
-    printed.iter().filter_map(|object| object["text"].as_str()).map(str::to_owned).collect()
 }
 
 /// Lets the laptop and Bob exchange two direct messages while both are online, so that neither needs an envelope.
@@ -116,7 +103,7 @@ fn linked_owner_replaces_a_relay_that_is_gone() {
     let Team { relay, desktop, .. } = team();
     drop(relay);
     let new_relay = LocalRelay::start();
-    run(&desktop.clone().options(["--linger", "1"]), &["team", "via", "acme", &new_relay.address]);
+    run(&desktop, &["team", "via", "acme", &new_relay.address, "--linger", "1"]);
     run(&desktop, &["history", "acme/general", "--sync"]);
 }
 

@@ -7,7 +7,7 @@ use distchat_tests::{
         command::{assert_has, first_of_kind, patient, run, run_plain},
         disk::is_on_disk,
         relay::{LocalRelay, remote},
-        team::{GENERAL, create_room},
+        team::{GENERAL, create_room, fetch},
         wait::{ask_until, eventually, wait_line},
     },
     skip,
@@ -34,12 +34,6 @@ pub(super) fn leave_request(newcomer: &Launch, invitation: &str) {
     chat.kill9();
 }
 
-#[track_caller]
-pub(super) fn fetch_texts(reader: &Launch, room: &str) -> Vec<String> {
-    let printed = run(reader, &["history", room, "--sync"]);
-    printed.iter().filter_map(|object| object["text"].as_str()).map(str::to_owned).collect()
-}
-
 #[test]
 fn newcomer_joins_while_the_admin_is_away() {
     let relay = LocalRelay::start();
@@ -47,7 +41,7 @@ fn newcomer_joins_while_the_admin_is_away() {
     run(&ann, &["team", "create", "acme", "--via", &relay.address]);
     leave_request(&bob, &invite(&ann));
     run(&ann, &["send", GENERAL, "welcome"]);
-    assert_eq!(fetch_texts(&bob, GENERAL), ["welcome"]);
+    assert_eq!(fetch(&bob, GENERAL), ["welcome"]);
 }
 
 #[test]
@@ -66,14 +60,14 @@ fn newcomer_gets_all_kinds_of_rooms_by_commands_alone() {
 
     leave_request(&bob, &invite(&ann));
     run(&ann, &["send", GENERAL, "under the second key"]);
-    assert_eq!(fetch_texts(&bob, GENERAL), ["under the first key", "under the second key"]);
-    assert_eq!(fetch_texts(&bob, "acme/brief"), ["for a day"]);
+    assert_eq!(fetch(&bob, GENERAL), ["under the first key", "under the second key"]);
+    assert_eq!(fetch(&bob, "acme/brief"), ["for a day"]);
     run(&bob, &["send", GENERAL, "thanks"]);
-    assert_eq!(fetch_texts(&ann, GENERAL).last().unwrap(), "thanks");
+    assert_eq!(fetch(&ann, GENERAL).last().unwrap(), "thanks");
 
     assert!(!is_on_disk(&bob, "in private"));
     run(&ann, &["invite", &deal, "bob"]);
-    assert_eq!(fetch_texts(&bob, &deal), ["in private"]);
+    assert_eq!(fetch(&bob, &deal), ["in private"]);
 }
 
 #[test]
@@ -104,7 +98,7 @@ fn joining_survives_kills_and_a_wiped_relay_and_the_removed_can_return() {
     let mut member = ann.clone().start();
     ask_until(&member, "/team members acme", "team_members", |list| list["members"].as_array().unwrap().len() == 2);
     member.kill9();
-    fetch_texts(&ann, GENERAL);
+    fetch(&ann, GENERAL);
     relay.restart();
     let mut newcomer = bob.clone().start();
     wait_line(&bob, GENERAL, "welcome");
@@ -116,7 +110,7 @@ fn joining_survives_kills_and_a_wiped_relay_and_the_removed_can_return() {
     assert!(!is_on_disk(&bob, "swordfish"));
     run(&ann, &["team"]);
     run(&bob, &["send", GENERAL, "back"]);
-    assert_eq!(fetch_texts(&bob, GENERAL), ["welcome", "swordfish", "back"]);
+    assert_eq!(fetch(&bob, GENERAL), ["welcome", "swordfish", "back"]);
 }
 
 #[test]
@@ -143,7 +137,7 @@ fn refusals_come_by_mail_and_a_week_of_silence_is_reported() {
     let open = first_of_kind(&run(&ann, &["team", "invitations", "acme"]), "team_invitations");
     assert_eq!(open["invitations"].as_array().unwrap().len(), 3);
     run(&ann, &["team", "cancel", "acme", &cancelled]);
-    fetch_texts(&ann, GENERAL);
+    fetch(&ann, GENERAL);
     // Accepting again fetches the answer, too.
     run_plain(&patient(&bob), &["accept"], &shared, 0);
     assert!(is_on_disk(&bob, "swordfish"));

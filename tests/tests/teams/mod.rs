@@ -12,6 +12,7 @@ mod joining;
 mod joining_by_mail;
 mod killed;
 mod limits;
+mod lost_computer;
 #[cfg(feature = "full")]
 mod other_build;
 mod page;

@@ -75,7 +75,7 @@ fn stale_backup_undoes_nothing_and_old_direct_messages_are_found() {
     assert_has(&said, "still in acme");
     assert_has(&said, "the new p/plans");
     let new = author(ann.launch());
-    assert!(!said.contains("team invite"), "{said}");
+    assert!(!said.contains("team replace"), "{said}");
     assert_has(&said, "`distchat --name ann-retired --data-dir ");
     assert_has(&said, "stay only with your contacts");
     let said = run_plain(ann.launch(), &["team"], "", 0);
@@ -178,7 +178,7 @@ fn member_goes_on_with_warnings_and_admin_waits() {
 
     let said = run_plain(bob.launch(), &["retire", "--yes"], "", WAITING);
     assert_has(&said, "you are an admin of acme");
-    assert_has(&said, "team invite acme");
+    assert_has(&said, "team replace acme bob");
     let path = bob.launch().profile_dir().join("retiring.json");
     let waiting_file = fs::read(&path).unwrap();
     let is_reminded = |launch: &Launch| run_plain(launch, &["team"], "", 0).contains("may still be in acme");

@@ -3,15 +3,18 @@
 use std::fs;
 
 use distchat_tests::{
-    Chat, Key, Machine, Terminal,
+    Chat, Key, Launch, Machine, Nat, Terminal,
     helpers::{
-        command::{assert_has, first_of_kind, run, run_plain},
+        command::{assert_has, attempt, first_of_kind, patient, run, run_plain},
         screen::{answer, click, enter, wait_gone, wait_room},
-        team::create_team,
+        team::{GENERAL, create_remote_team, create_team},
         wait::{ask_until, eventually},
     },
+    skip,
 };
 use serde_json::{Value, json};
+
+use super::joining_by_mail::{invite, leave_request};
 
 fn wait_titles(chat: &Chat, titles: &Value) {
     ask_until(chat, "/team", "teams", |list| list["teams"][0]["titles"] == *titles);
@@ -107,4 +110,28 @@ fn rooms_created_apart_under_one_name_can_be_told_apart() {
     wait_titles(&ann, &json!({"acme/hr": "hr (by ann)", "acme/hr-2": "Hiring"}));
     wait_gone(&window, "another room was also created as hr");
     assert_eq!(first_of_kind(&run(ann.launch(), &["team"]), "teams")["teams"][0]["twins"], json!([]));
+}
+
+#[test]
+#[ignore = "slow"]
+fn title_outlasts_the_relays_mail() {
+    let net = skip::internet_or_skip(&[(Nat::Symmetric, 1); 3]).filter(|_| skip::clocks_or_skip());
+    let Some(net) = net else { return };
+    let mut relay = net.relay(&[]);
+    let [ann, bob, cyd] =
+        [(0, "ann"), (1, "bob"), (2, "cyd")].map(|(host, name)| patient(&net.host(host).chat(name).nick(name)));
+    create_remote_team(&relay.address, &ann, &[&bob]);
+    run(&ann, &["team", "rename", GENERAL, "Town Hall"]);
+
+    relay.restart_at("+40d");
+    let [ann, bob, cyd] = [ann, bob, cyd].map(|launch| launch.clock("+40d"));
+    leave_request(&cyd, &invite(&ann));
+    let title_at = |launch: &Launch| {
+        // This fails for those who have missed days.
+        attempt(launch, &["history", GENERAL, "--sync"]);
+        first_of_kind(&run(launch, &["team"]), "teams")["teams"][0]["titles"][GENERAL].clone()
+    };
+    assert_eq!(title_at(&ann), "Town Hall");
+    assert_eq!(title_at(&bob), "Town Hall");
+    assert_eq!(title_at(&cyd), "Town Hall");
 }

@@ -6,12 +6,12 @@ use distchat_tests::{
         command::{assert_has, patient, run, run_plain},
         relay::remote,
         release::{has_command, other},
-        team::{GENERAL, create_team},
+        team::{GENERAL, create_team, fetch},
         wait::wait_event,
     },
 };
 
-use crate::teams::joining_by_mail::{fetch_texts, invite, leave_request};
+use crate::teams::joining_by_mail::{invite, leave_request};
 
 #[test]
 #[ignore = "`.ci/full` runs it with a release"]
@@ -37,9 +37,9 @@ fn released_relay_carries_requests_and_released_member_is_not_disturbed() {
     run(&ann, &["send", GENERAL, "welcome"]);
     run(&bob, &["team"]);
 
-    assert_eq!(fetch_texts(&dan, GENERAL).last().unwrap(), "welcome");
+    assert_eq!(fetch(&dan, GENERAL).last().unwrap(), "welcome");
     assert_has(&run_plain(&eve, &["history", GENERAL, "--sync"], "", 2), "already used");
     run(&dan, &["send", GENERAL, "thanks"]);
-    assert_eq!(fetch_texts(&ann, GENERAL).last().unwrap(), "thanks");
+    assert_eq!(fetch(&ann, GENERAL).last().unwrap(), "thanks");
     assert_has(&run_plain(&ann, &["team"], "", 0), "you are the owner");
 }

@@ -3,6 +3,7 @@
 
 mod commands;
 mod copies;
+mod leaving;
 mod page;
 mod relays;
 mod screen;

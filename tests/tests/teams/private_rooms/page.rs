@@ -77,6 +77,7 @@ fn page_makes_private_rooms_and_group_messages() {
     ann.wait_text_detached("the price is nine");
 
     bob.expect_count("#rooms .lock", 2);
+    bob.wait_containing("body", "ann removed cyd and made a new room");
     bob.tap("#show-members");
     bob.click("Leave");
     bob.click("Leave the room");
