@@ -162,7 +162,7 @@ impl GateState {
     fn holds(&self, peer: &PeerId, topic: &Topic, teams: &Clearances) -> bool {
         let connected = self.peers.get(peer);
         let is_guarded = match self.rooms.get(topic) {
-            Some(Guard::Team { team, room }) => return !teams.is_inside(*team, *peer) || teams.is_withheld(*room),
+            Some(Guard::Team { team, room }) => return !teams.is_inside(*team, *peer) || teams.is_lapsed(*room),
             Some(Guard::Earlier) => true,
             Some(Guard::Public) => self.has_homes || connected.is_some_and(|access| access.info.route.is_far),
             Some(Guard::Nobody) | None => false,
@@ -320,7 +320,7 @@ impl Gate {
     /// The open rooms that admit the peers inside a team.
     pub(super) fn rooms_of(&self, id: TeamId) -> Vec<Topic> {
         let admits = |guard: &Guard| match *guard {
-            Guard::Team { team, room } => team == id && !self.teams.is_withheld(room),
+            Guard::Team { team, room } => team == id && !self.teams.is_lapsed(room),
             _ => false,
         };
         self.state().rooms.iter().filter(|(_, guard)| admits(guard)).map(|(topic, _)| *topic).collect()

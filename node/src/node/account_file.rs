@@ -110,7 +110,7 @@ struct TeamAccess {
 impl TeamAccess {
     fn follow(&self, before: Option<&Account>, account: &Account) {
         self.retirements.take_in(&account.retirements_in_rosters(before), &Zip215::new(rand::random()));
-        self.clearances.set_withheld(account.withheld_rooms());
+        self.clearances.set_lapsed(account.lapsed_rooms());
         self.clearances.set_policies(account.teams.policies(account.me));
     }
 }

@@ -32,6 +32,9 @@ use crate::model::{
 };
 use crate::util::sorted_map::SortedMap;
 
+/// Among how many messages after somebody's return theirs are looked for. Only release 0.7 writes without being added.
+const MAX_AFTER_RETURN: usize = 2048;
+
 /// How many of a room's *added* messages are read: the oldest.
 const MAX_ADDITIONS: usize = 2048;
 
@@ -293,7 +296,10 @@ fn still_outside(
     people: &BTreeSet<AuthorId>,
     additions: &[Addition],
 ) -> Result<BTreeSet<AuthorId>, StoreError> {
-    let written_since = format!("SELECT 1 FROM message WHERE room = ? AND time >= ? AND {AUTHOR} = ?");
+    let written_since = format!(
+        "SELECT 1 FROM (SELECT bytes FROM message WHERE room = ? AND time >= ? ORDER BY time LIMIT {MAX_AFTER_RETURN})
+        WHERE {AUTHOR} = ?"
+    );
     let mut outside = BTreeSet::new();
     for (author, last_return) in returns.iter().filter(|(author, _)| people.contains(author)) {
         let since = Timestamp::from_millis(last_return.invited_ms);

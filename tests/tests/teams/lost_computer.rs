@@ -3,7 +3,9 @@
 use distchat_tests::{
     Key, Launch, Machine, Terminal,
     helpers::{
-        command::{assert_has, assert_refused, attempt, author, first_of_kind, patient, run, run_plain, string_of},
+        command::{
+            assert_has, assert_refused, attempt, author, find_line, first_of_kind, patient, run, run_plain, string_of,
+        },
         devices::link,
         disk::is_on_disk,
         relay::{LocalRelay, remote},
@@ -42,7 +44,7 @@ fn team() -> Team {
 
 /// Runs `retire` on Bob's desktop, and returns the words of the command that it names for an admin.
 fn retire(bob: &Launch) -> Vec<String> {
-    let said = run_plain(bob, &["retire", "--yes", "--linger", "3"], "", 0);
+    let said = run_plain(bob, &["retire", "--yes", "--since", "1h", "--linger", "3"], "", 0);
     let advice = said.split('`').find(|part| part.starts_with("distchat team replace"));
     advice.expect(&said).split(' ').skip(1).map(str::to_owned).collect()
 }
@@ -56,8 +58,8 @@ fn follow_advice(admin: &Launch, advice: &[String]) {
 #[track_caller]
 fn assert_old_key_gets_nothing(team: &Team) {
     let new_key = author(&team.bob);
+    // This is the first command on their computers since the new key has joined.
     for colleague in [&team.ann, &team.cyd] {
-        fetch(colleague, GENERAL);
         let said = run_plain(colleague, &["send", "dm/bob", "for the thief"], "", 1);
         assert_has(&said, "has replaced their key");
         assert_has(&said, &new_key[..8]);
@@ -104,13 +106,17 @@ fn one_command_each_and_one_question_for_each_contact() {
 #[ignore = "slow"]
 fn key_that_was_removed_first_is_known_to_be_retired() {
     let team = team();
+    run(&team.stolen, &["send", GENERAL, "send me money"]);
     run(&team.ann, &["team", "remove", "acme", "bob", "--yes"]);
+    attempt(&team.bob, &["history", GENERAL, "--sync", "--linger", "3"]);
     let advice = retire(&team.bob);
     assert_refused(&team.cyd, &["team", "replace", "acme", "bob", &author(&team.bob), "--yes"], "admin");
     assert_refused(&team.ann, &["team", "replace", "acme", "bob", &author(&team.bob)[..8], "--yes"], "64 digits");
+    assert_refused(&team.ann, &["team", "replace", "acme", "bob", &author(&team.cyd), "--yes"], "no new key");
     follow_advice(&team.ann, &advice);
     run(&team.bob, &["send", GENERAL, "I am back"]);
     assert_old_key_gets_nothing(&team);
+    assert_eq!(find_line(&team.ann, GENERAL, "send me money").unwrap()["retired"], true);
 }
 
 #[test]

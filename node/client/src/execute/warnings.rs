@@ -57,7 +57,7 @@ fn of_departure(room: &RoomName, consequence: &Consequence) -> String {
     let facts = format!("{room}: {}: {}", consequence.summary(), consequence.details());
     let dismiss = format!("`distchat dismiss {room}` ends this warning");
     match consequence {
-        Consequence::Withheld => facts,
+        Consequence::Lapsed { .. } => facts,
         Consequence::Returned(person) => {
             format!("{facts}; `distchat remove {room} {}` makes a new room, and {dismiss}", person.author.short())
         }

@@ -230,8 +230,8 @@ fn is_settled_by(ledger: &Ledger, field: &Field) -> bool {
 pub(super) fn inherit(step: &mut Step<'_>, old: &Account) {
     let account = &mut step.account;
     let mut unlisted = Vec::new();
-    let withheld = old.withheld_rooms();
-    for old_entry in old.rooms.iter().filter(|entry| !withheld.contains(&entry.topic())) {
+    let lapsed = old.lapsed_rooms();
+    for old_entry in old.rooms.iter().filter(|entry| !lapsed.contains(&entry.topic())) {
         let Some(entry) = inherited_entry(old_entry, old.me, step.context.keys) else { continue };
         if account.rooms.get(entry.topic()).is_none() && account.rooms.find(&entry.alias).is_none() {
             if entry.is_joined() && old.is_unlisted(entry.topic()) {
@@ -244,7 +244,7 @@ pub(super) fn inherit(step: &mut Step<'_>, old: &Account) {
         account.rooms.set_joined(room, false);
     }
     account.thinned.extend(&old.thinned);
-    account.teams.inherit(&old.teams, account.me);
+    account.teams.inherit(&old.teams, old.me, account.me);
 
     // The new key adds itself. That reaches the members, and counts, once it is in the team.
     let me = account.me;

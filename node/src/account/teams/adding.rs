@@ -52,7 +52,7 @@ pub(super) fn create(
         others = team_of(&step.account, &room)?.team().members.keys().copied().collect();
     }
     set_joined(step, &room)?;
-    returning::release(&mut step.account, team, room.topic);
+    returning::reinstate(&mut step.account, team, room.topic);
     let mut everybody = vec![me];
     everybody.extend(&others);
     intend_adding(step, room.clone(), everybody, others);
@@ -74,7 +74,7 @@ pub(in crate::account) fn add(
         return Err(RoomError::Left(entry.alias.name()).into());
     }
     team_of(&step.account, &entry.name)?.check_member(step.account.me)?;
-    rooms::check_not_withheld(&step.account, room)?;
+    rooms::check_not_lapsed(&step.account, room)?;
     open_conversation(step, &entry.name, to, observed)?;
     intend_adding(step, entry.name, vec![to], vec![to]);
     Ok(())
@@ -268,7 +268,7 @@ pub(in crate::account) fn accept_all(step: &mut Step<'_>, observed: &Observed) -
             enter(step, &invitation.content.room)?;
         }
     }
-    returning::release_invited(&mut step.account, observed);
+    returning::reinstate_invited(&mut step.account, observed);
     rooms::follow_relays(&mut step.account);
     Ok(())
 }

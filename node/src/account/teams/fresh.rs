@@ -31,12 +31,12 @@ pub(super) fn create(
     if step.account.is_group(old) {
         return Err(TeamError::FixedGroup.into());
     }
-    rooms::check_not_withheld(&step.account, old)?;
+    rooms::check_not_lapsed(&step.account, old)?;
     let old = step.account.rooms.get(old).ok_or(PrivateError::NoInvitation)?.name.clone();
     let label = RoomName::parse(old.expose().label()).map_err(|_| PrivateError::Label)?;
     let lifetime = old.expose().lifetime();
     let fresh = adding::create(step, team, &label, lifetime, with, observed)?;
-    // The announcement has this text only in a room that does not forget. Release 0.7 shows nothing else.
+    // Release 0.7 shows only this text, and the announcement leaves it out in a room that forgets.
     if lifetime.is_some() {
         let text = intents::farewell(&old, &left_out, &observed.people);
         step.intend(IntentKind::Farewell { room: old.clone(), text });
@@ -54,7 +54,7 @@ pub(in crate::account) fn open_moves(account: &Account, observed: &Observed) -> 
         let mark = moved.content.successor;
         let Some(room) = account.rooms.get(moved.room) else { continue };
         let Some(team) = account.teams.state(room.team) else { continue };
-        let is_in_use = room.is_joined() && account.is_unlisted(moved.room) && !account.is_withheld(moved.room);
+        let is_in_use = room.is_joined() && account.is_unlisted(moved.room) && !account.is_lapsed(moved.room);
         if !is_in_use || room.has_spent(mark) {
             continue;
         }

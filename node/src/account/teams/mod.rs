@@ -75,7 +75,7 @@ pub(crate) struct TeamRecord {
     claims: Claims,
     /// False in the account of an earlier release, until [`returning::upgrade`].
     #[serde(default)]
-    withholds_rooms: bool,
+    lets_rooms_lapse: bool,
     /// The messages by which the user's earlier keys are retired, until the roster has them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     unpublished_retirements: Vec<Vec<u8>>,
@@ -130,7 +130,7 @@ impl TeamRecord {
             forgotten: BTreeSet::new(),
             mail: Mail::default(),
             claims: Claims::default(),
-            withholds_rooms: true,
+            lets_rooms_lapse: true,
             unpublished_retirements: Vec::new(),
         }
     }
@@ -347,12 +347,14 @@ impl Teams {
     }
 
     /// Takes over the teams of the key that the user has given up, with the relays at which the new key will hear of its join.
-    pub(super) fn inherit(&mut self, old: &Self, me: AuthorId) {
+    pub(super) fn inherit(&mut self, old: &Self, old_key: AuthorId, me: AuthorId) {
         for team in old.iter().filter(|team| team.has_roster()) {
             let record = self.add(team.id(), &team.alias);
             record.awaited.extend(team.awaited.clone());
             record.unpublished_retirements.clone_from(&team.unpublished_retirements);
-            record.mail.inherit(&team.mail);
+            if !team.has_resigned(old_key) {
+                record.mail.inherit(&team.mail);
+            }
             record.merge(team.roster.entries().cloned().collect(), me);
         }
     }
@@ -377,7 +379,7 @@ pub(crate) enum TeamInput {
     /// A member has retired their key by this message.
     Retired(Message, Vec<team::Tip>),
     /// The user's previous key has signed its retirement for this team.
-    Succeeded(Message),
+    EarlierKeyRetired(Message),
     /// The user gives up an invitation.
     Abandon,
 }
@@ -433,7 +435,7 @@ pub(super) fn handle(step: &mut Step<'_>, id: TeamId, input: TeamInput) -> Resul
         }
         TeamInput::Recover(entries) => record.merge(entries, me),
         TeamInput::Retired(message, tips) => commands::append(step, id, &Action::Retire(message, tips))?,
-        TeamInput::Succeeded(retirement) => record.unpublished_retirements.push(retirement.bytes().to_vec()),
+        TeamInput::EarlierKeyRetired(retirement) => record.unpublished_retirements.push(retirement.bytes().to_vec()),
         TeamInput::Abandon => invitations::abandon(&mut step.account, id),
     }
     replacing::publish_retirements(step, id);

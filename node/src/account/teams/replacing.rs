@@ -65,9 +65,14 @@ pub(super) fn publish_retirements(step: &mut Step<'_>, id: TeamId) {
     }
     for bytes in record.unpublished_retirements.clone() {
         let Ok(retirement) = Message::decode(&bytes) else { continue };
-        let is_out = step.account.teams.get_or_add(id).team().former.contains_key(&retirement.author());
-        // After a failure, the next input tries again.
-        if is_out && commands::append(step, id, &Action::Retire(retirement, Vec::new())).is_ok() {
+        let record = step.account.teams.get_or_add(id);
+        let is_out = record.team().former.contains_key(&retirement.author());
+        let mut is_published = record.has_retirement_like(&retirement);
+        if is_out && !is_published {
+            // After a failure, the next input tries again.
+            is_published = commands::append(step, id, &Action::Retire(retirement, Vec::new())).is_ok();
+        }
+        if is_published {
             step.account.teams.get_or_add(id).unpublished_retirements.retain(|other| *other != bytes);
         }
     }
@@ -93,6 +98,20 @@ impl Account {
 }
 
 impl TeamRecord {
+    /// Whether somebody is out by their own leave, and not by a removal or a retirement.
+    pub(super) fn has_resigned(&self, who: AuthorId) -> bool {
+        let is_leave = |entry: &Entry| matches!(entry.action(), Action::Leave(_));
+        self.team().former.get(&who).is_some_and(|former| former.revocations.iter().all(is_leave))
+    }
+
+    /// Whether the roster has a retirement of the same key that offers the same new one. A thief's offers another.
+    fn has_retirement_like(&self, retirement: &Message) -> bool {
+        let offer = |message: &Message| (message.author(), message.body().first_chunk().copied().map(AuthorId));
+        let is_alike =
+            |entry: &Entry| matches!(entry.action(), Action::Retire(other, _) if offer(other) == offer(retirement));
+        self.roster.entries().any(is_alike)
+    }
+
     fn has_entry(&self, entry: &Entry) -> bool {
         self.roster.get(&entry.id()).is_some()
     }

@@ -1,9 +1,9 @@
 //! What becomes of the user's unlisted rooms when they return to a team.
 //!
-//! The invariant: such a room is *withheld* until an invitation to it is dated after the return. The user can read what they
+//! The invariant: such a room is *lapsed* until an invitation to it is dated after the return. The user can read what they
 //! have of it, but the node exchanges it with nobody. The members' gates let the user in, so this prevents only accidents.
 //!
-//! A room that is no longer withheld has the return's id among its spent invitations, which the user's devices share.
+//! A room that is no longer lapsed has the return's id among its spent invitations, which the user's devices share.
 
 use std::collections::BTreeSet;
 
@@ -15,8 +15,8 @@ use crate::{
     model::team::returns::{self, Return},
 };
 
-/// Why the user cannot write in a withheld room.
-pub(super) const WITHHELD: &str =
+/// Why the user cannot write in a lapsed room.
+pub(super) const LAPSED: &str =
     "you were in it before you left the team, and get nothing new until one of its members adds you again";
 
 impl TeamRecord {
@@ -35,17 +35,17 @@ impl TeamRecord {
 }
 
 impl Account {
-    pub(crate) fn withheld_rooms(&self) -> BTreeSet<Topic> {
-        self.teams.iter().flat_map(|record| self.withheld_in(record)).collect()
+    pub(crate) fn lapsed_rooms(&self) -> BTreeSet<Topic> {
+        self.teams.iter().flat_map(|record| self.lapsed_in(record)).collect()
     }
 
-    pub(crate) fn is_withheld(&self, room: Topic) -> bool {
+    pub(crate) fn is_lapsed(&self, room: Topic) -> bool {
         let record = self.rooms.get(room).and_then(|entry| self.teams.get(entry.team?));
-        self.is_unlisted(room) && record.is_some_and(|record| self.withheld_in(record).contains(&room))
+        self.is_unlisted(room) && record.is_some_and(|record| self.lapsed_in(record).contains(&room))
     }
 
-    fn withheld_in(&self, record: &TeamRecord) -> Vec<Topic> {
-        let last_return = if record.withholds_rooms { record.last_return(self.me) } else { None };
+    fn lapsed_in(&self, record: &TeamRecord) -> Vec<Topic> {
+        let last_return = if record.lets_rooms_lapse { record.last_return(self.me) } else { None };
         let Some(last_return) = last_return else { return Vec::new() };
         let of_team = self.rooms.iter().filter(|entry| entry.team == Some(record.id()));
         let from_before = of_team.filter(|entry| !entry.has_spent(last_return.id));
@@ -53,8 +53,8 @@ impl Account {
     }
 }
 
-/// Ends the withholding of a room, or keeps a new one from being withheld.
-pub(super) fn release(account: &mut Account, team: TeamId, room: Topic) {
+/// Notes that a room is not lapsed, because the user has created it or was added to it after their return.
+pub(super) fn reinstate(account: &mut Account, team: TeamId, room: Topic) {
     let last_return = account.teams.get(team).and_then(|record| record.last_return(account.me));
     if let Some(last_return) = last_return
         && let Some(entry) = account.rooms.get_mut(room)
@@ -63,36 +63,37 @@ pub(super) fn release(account: &mut Account, team: TeamId, room: Topic) {
     }
 }
 
-/// Releases the rooms to which an invitation is dated after the user's return. One of their own is from another device.
-pub(super) fn release_invited(account: &mut Account, observed: &Observed) {
-    let mut released = Vec::new();
+/// Reinstates the rooms to which an invitation is dated after the user's return. One of their own is from another device.
+pub(super) fn reinstate_invited(account: &mut Account, observed: &Observed) {
+    let mut reinstated = Vec::new();
     for record in account.teams.iter() {
         let Some(last_return) = record.last_return(account.me) else { continue };
-        let withheld = account.withheld_in(record);
-        for invitation in &observed.invitations {
-            let room = invitation.content.room.topic;
-            let is_after_return = invitation.key.time.millis() >= last_return.invited_ms;
-            if is_after_return && withheld.contains(&room) {
-                released.push((record.id(), room));
+        for room in account.lapsed_in(record) {
+            let invitations = observed.invitations.iter().filter(|invitation| invitation.content.room.topic == room);
+            let times: Vec<u64> = invitations.map(|invitation| invitation.key.time.millis()).collect();
+            // Nobody is added to a group message later, but release 0.7 repeats its invitations by itself.
+            let decisive_ms = if account.is_group(room) { times.iter().min() } else { times.iter().max() };
+            if decisive_ms.is_some_and(|time_ms| *time_ms >= last_return.invited_ms) {
+                reinstated.push((record.id(), room));
             }
         }
     }
-    for (team, room) in released {
-        release(account, team, room);
+    for (team, room) in reinstated {
+        reinstate(account, team, room);
     }
 }
 
 /// Takes over an earlier release's account. Whoever has returned with that release keeps their rooms, and tells the members so.
 pub(in crate::account) fn upgrade(step: &mut Step<'_>) {
     let me = step.account.me;
-    let outdated = step.account.teams.iter().filter(|record| !record.withholds_rooms);
+    let outdated = step.account.teams.iter().filter(|record| !record.lets_rooms_lapse);
     let teams: Vec<TeamId> = outdated.map(TeamRecord::id).collect();
     for team in teams {
         let record = step.account.teams.get_or_add(team);
-        record.withholds_rooms = true;
+        record.lets_rooms_lapse = true;
         let record = record.clone();
-        for room in step.account.withheld_in(&record) {
-            release(&mut step.account, team, room);
+        for room in step.account.lapsed_in(&record) {
+            reinstate(&mut step.account, team, room);
             let joined = step.account.rooms.get(room).filter(|entry| entry.is_joined());
             if let Some(name) = joined.map(|entry| entry.name.clone()) {
                 adding::intend_adding(step, name, vec![me], Vec::new());

@@ -8,7 +8,7 @@ use distchat_crdt::{
     team::{Action, EarlierRoom, Role, TeamId, TeamRoom},
 };
 
-use super::{TeamRecord, commands, has_admin_rights, returning::WITHHELD, unlisted};
+use super::{TeamRecord, commands, has_admin_rights, returning::LAPSED, unlisted};
 use crate::{
     account::{
         Account, Step,
@@ -176,13 +176,13 @@ pub(in crate::account) fn follow(step: &mut Step<'_>) {
     accept_teammates(&mut step.account);
 }
 
-/// The current rooms of a team use its relay, as long as the user is a member and they are not withheld.
+/// The current rooms of a team use its relay, as long as the user is a member and they are not lapsed.
 pub(super) fn follow_relays(account: &mut Account) {
-    let withheld = account.withheld_rooms();
+    let lapsed = account.lapsed_rooms();
     let Account { me, rooms, teams, .. } = account;
     for entry in rooms.iter_mut() {
         let Some(id) = entry.name.expose().team_id() else { continue };
-        let is_exchanged = entry.departure().is_none() && !withheld.contains(&entry.topic());
+        let is_exchanged = entry.departure().is_none() && !lapsed.contains(&entry.topic());
         entry.via.relay = match teams.get(id) {
             Some(record) if record.standing(*me) == TeamStanding::Member && is_exchanged => record.mail.relay.clone(),
             _ => None,
@@ -319,7 +319,7 @@ pub(crate) fn refusal(account: &Account, room: Topic) -> Option<String> {
             Some(format!("you have left the team {}; you can still read what you have", record.alias))
         }
         (_, Err(error)) => Some(error.to_string()),
-        _ if account.is_withheld(room) => Some(WITHHELD.to_owned()),
+        _ if account.is_lapsed(room) => Some(LAPSED.to_owned()),
         _ => {
             let is_archived = record.team().rooms.iter().any(|listed| listed.topic == room && listed.is_archived);
             is_archived.then(|| "it is archived; an admin can undo that".to_owned())
@@ -327,10 +327,10 @@ pub(crate) fn refusal(account: &Account, room: Topic) -> Option<String> {
     }
 }
 
-pub(super) fn check_not_withheld(account: &Account, room: Topic) -> Result<(), RoomError> {
+pub(super) fn check_not_lapsed(account: &Account, room: Topic) -> Result<(), RoomError> {
     match account.rooms.get(room) {
-        Some(entry) if account.is_withheld(room) => {
-            Err(RoomError::Paused { room: entry.alias.name(), why: WITHHELD.to_owned() })
+        Some(entry) if account.is_lapsed(room) => {
+            Err(RoomError::Paused { room: entry.alias.name(), why: LAPSED.to_owned() })
         }
         _ => Ok(()),
     }

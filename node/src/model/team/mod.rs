@@ -106,7 +106,7 @@ pub struct PrivateTeamRoom {
     pub undismissed: Vec<FormerMember>,
     /// Whether the user gets nothing new of it, because they have left the team and returned since they were added.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_withheld: bool,
+    pub is_lapsed: bool,
 }
 
 /// Somebody who was in a team's private room until they left the team.

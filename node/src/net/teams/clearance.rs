@@ -38,7 +38,7 @@ pub(crate) struct Clearances(watch::Sender<ClearanceTable>);
 struct ClearanceTable {
     policies: SortedMap<TeamId, AdmissionPolicy>,
     /// The rooms that admit nobody, although the user is in their teams.
-    withheld: BTreeSet<Topic>,
+    lapsed: BTreeSet<Topic>,
     /// When each peer connected. What it confirmed on an earlier connection does not count.
     connected_since: SortedMap<PeerId, Instant>,
     inside: SortedMap<(TeamId, PeerId), (AuthorId, Epoch)>,
@@ -87,16 +87,16 @@ impl Clearances {
         });
     }
 
-    pub(crate) fn set_withheld(&self, rooms: BTreeSet<Topic>) {
+    pub(crate) fn set_lapsed(&self, rooms: BTreeSet<Topic>) {
         self.0.send_if_modified(|table| {
-            table.withheld = rooms;
+            table.lapsed = rooms;
             // Nobody waits for this.
             false
         });
     }
 
-    pub(in crate::net) fn is_withheld(&self, room: Topic) -> bool {
-        self.0.borrow().withheld.contains(&room)
+    pub(in crate::net) fn is_lapsed(&self, room: Topic) -> bool {
+        self.0.borrow().lapsed.contains(&room)
     }
 
     /// Each peer with each team that it is inside.

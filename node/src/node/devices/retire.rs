@@ -28,7 +28,7 @@ impl Node {
         }
         new.inherit_from(self).await?;
         let rooms = self.announce_retirement(&*new.inner.shared.signer, until).await?;
-        self.sign_for_teams(new).await?;
+        self.sign_for_teams(new, until).await?;
         // The retirements in conversations are sealed before the rooms are copied, so the new profile carries their
         // envelopes, too.
         self.hand_over().await?;
@@ -55,16 +55,17 @@ impl Node {
     }
 
     /// Gives the new profile a retirement for each roster. Its room is the team's id, so it gives no room away.
-    async fn sign_for_teams(&self, new: &Self) -> Result<(), PrivateError> {
+    /// In a room without a retirement of its own, its date says which messages are marked.
+    async fn sign_for_teams(&self, new: &Self, until: Timestamp) -> Result<(), PrivateError> {
         let old_key = self.author();
+        let time = until.min(Timestamp::end_of_millis(now_ms()));
         let account = new.inner.account.read();
         for record in account.teams.iter() {
             let room = RoomId(record.id().0);
             let body = Retired::body(&room, old_key, &*new.inner.shared.signer, &[]);
-            let time = Timestamp::end_of_millis(now_ms());
             let draft = Draft { room, seq: 0, time, prev: None, seen: Vec::new(), kind: kind::RETIRED, body };
             let retirement = draft.sign(&*self.inner.shared.signer).map_err(|_| RoomError::Clock)?;
-            let input = AccountInput::Team(record.id(), TeamInput::Succeeded(retirement));
+            let input = AccountInput::Team(record.id(), TeamInput::EarlierKeyRetired(retirement));
             new.inner.driver.committer.commit(input).await?;
         }
         Ok(())
@@ -89,7 +90,7 @@ impl Node {
             }
         }
         // The new key does not get these.
-        for entry in account.withheld_rooms().into_iter().filter_map(|room| account.rooms.get(room)) {
+        for entry in account.lapsed_rooms().into_iter().filter_map(|room| account.rooms.get(room)) {
             names.remove(&entry.alias.name());
         }
         Ok(names)

@@ -121,7 +121,7 @@ impl Exchange {
             let account = self.account.read();
             let previous_account = std::mem::replace(&mut last_account, account.clone());
             if !Arc::ptr_eq(&previous_account, &account) {
-                self.admit_to_released_rooms(&previous_account, &account).await;
+                self.admit_to_reinstated_rooms(&previous_account, &account).await;
             }
             // A peer has a session as soon as it is connected, and is ready once the network lists it.
             let mut ready_sessions = SortedMap::new();
@@ -164,10 +164,10 @@ impl Exchange {
         }
     }
 
-    /// Lets the peers that are inside their teams into the rooms that are no longer withheld.
-    async fn admit_to_released_rooms(&self, before: &Account, after: &Account) {
-        let is_any_released = !before.withheld_rooms().is_subset(&after.withheld_rooms());
-        if is_any_released {
+    /// Lets the peers that are inside their teams into the rooms that are no longer lapsed.
+    async fn admit_to_reinstated_rooms(&self, before: &Account, after: &Account) {
+        let is_any_reinstated = !before.lapsed_rooms().is_subset(&after.lapsed_rooms());
+        if is_any_reinstated {
             for (team, peer) in self.account.clearances().all_inside() {
                 self.network.let_in(peer, team).await;
             }

@@ -230,7 +230,7 @@ impl PrivateTeamRooms {
     ) -> Result<Option<PrivateTeamRoom>, PrivateError> {
         let rooms = Box::pin(unlisted::read_groups(&self.shared.store, report)).await.map_err(RoomError::from)?;
         for room in rooms {
-            if room.lacks_members || room.described.is_withheld || !room.returned.is_empty() {
+            if room.lacks_members || room.described.is_lapsed || !room.returned.is_empty() {
                 continue;
             }
             // A former member may read along again if they return to the team. A retired key never returns.

@@ -63,7 +63,7 @@ impl UnlistedRoom {
             members,
             former,
             undismissed,
-            is_withheld: report.account.is_withheld(entry.topic()),
+            is_lapsed: report.account.is_lapsed(entry.topic()),
         };
         let wanted_title = if !facts.title.is_empty() {
             facts.title

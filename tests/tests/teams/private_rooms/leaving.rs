@@ -3,7 +3,7 @@
 use distchat_tests::{
     Key, Launch,
     helpers::{
-        command::{assert_has, attempt, patient, run, run_plain, texts},
+        command::{assert_has, assert_refused, attempt, patient, run, run_plain, texts},
         disk::is_on_disk,
         files::share,
         relay::{LocalRelay, remote},
@@ -13,7 +13,7 @@ use distchat_tests::{
     },
 };
 
-use super::post;
+use super::{commands::type_command, post};
 use crate::teams::joining_by_mail::{invite, leave_request};
 
 const STILL_READS: &str = "can still read the old one";
@@ -51,6 +51,10 @@ fn old_room_asks_people_and_tells_scripts_until_it_is_dismissed() {
     assert_has(&said, &format!("the new room is {new}"));
     assert_has(&said, &format!("distchat hook move {old} {new}"));
 
+    let mut unanswered = type_command(&bob, &["send", &old, "by mistake"]);
+    unanswered.wait_text("so nothing is sent");
+    assert_eq!(unanswered.wait_exit(), Some(2));
+
     let mut chat = sit(bob.clone().room(&old), (200, 30));
     chat.wait_text("ann removed cyd and made a new room");
     enter(&chat, "by mistake");
@@ -61,6 +65,8 @@ fn old_room_asks_people_and_tells_scripts_until_it_is_dismissed() {
     wait_posted(&chat, "by mistake");
 
     post_text(&url, "before the hook has moved");
+    add_hook(&bob, GENERAL, "ci");
+    assert_refused(&bob, &["hook", "move", &old, GENERAL], "already has a webhook named ci");
     run(&bob, &["hook", "move", &old, &new]);
     post_text(&url, "after the hook has moved");
     assert_eq!(texts(&bob, &new), ["[bot] ci: after the hook has moved"]);
@@ -77,11 +83,17 @@ fn old_room_asks_people_and_tells_scripts_until_it_is_dismissed() {
 #[ignore = "slow"]
 fn old_room_that_is_left_gives_its_name_to_the_new_one() {
     let relay = LocalRelay::start();
-    let [ann, bob, cyd, _] = team(&relay);
+    let [ann, bob, cyd, dan] = team(&relay);
     let old = room_of(&ann, "acme/deal", &[("bob", &bob), ("cyd", &cyd)]);
     let new = room_in(&run(&ann, &["remove", &old, "cyd", "--yes"]));
     assert_has(&run_plain(&ann, &["send", &old, "goodbye"], "", 0), STILL_READS);
     post(&ann, &new, "for the two of us");
+    // The old room does not get the new one's name by taking its title.
+    fetch(&cyd, &old);
+    run(&cyd, &["team", "rename", &old, "deal without cyd"]);
+    fetch(&ann, &old);
+    assert_refused(&ann, &["history", "acme/deal-without-cyd"], "may mean");
+
     run(&ann, &["team", "rename", &old, "deal archive"]);
     run(&ann, &["team", "rename", &new, "deal"]);
 
@@ -89,6 +101,13 @@ fn old_room_that_is_left_gives_its_name_to_the_new_one() {
     assert_eq!(fetch(&bob, &new), ["for the two of us"]);
     assert_eq!(texts(&bob, "acme/deal"), ["for the two of us"]);
     assert!(texts(&bob, "acme/deal-archive").contains(&"goodbye".to_owned()));
+
+    // A newer room with another reader does not take the name.
+    run(&ann, &["team", "rename", &new, "merger"]);
+    let rival = create_room(&dan, "acme/deal", &["bob"]);
+    fetch(&bob, &new);
+    fetch(&bob, &rival);
+    assert_refused(&bob, &["history", "acme/deal"], "may mean");
 
     run(&ann, &["team", "rename", &old, "--off"]);
     run_plain(&ann, &[], &format!("/leave {old}\n"), 0);
@@ -147,12 +166,12 @@ fn members_are_told_of_a_file_that_only_the_removed_had() {
     assert!(!said.contains("large.bin"), "{said}");
 
     let said = run_plain(&bob, &["history", &room, "--sync"], "", 0);
-    assert_has(&said, "may have lost files of cyd");
+    assert_has(&said, "may have lost files when cyd left");
     assert_has(&said, "large.bin (6.3 MB)");
     let mut chat = sit(bob.clone().room(&room), (200, 30));
-    chat.wait_text("may have lost files of cyd");
+    chat.wait_text("may have lost files when cyd left");
     enter(&chat, "/dismiss");
-    wait_gone(&chat, "may have lost files of cyd");
+    wait_gone(&chat, "may have lost files when cyd left");
     stop(&mut chat);
     assert!(!run_plain(&bob, &["history", &room], "", 0).contains("may have lost"));
 }

@@ -161,7 +161,9 @@ impl Context {
     /// Asks a question, and returns whether the answer is yes.
     pub(super) async fn agrees(&mut self, question: &Question) -> Result<bool, Failure> {
         let printer = &mut self.printer;
-        self.answers.agrees(question, |text| printer.say(&Report::Notice(secret::hide(text)))).await
+        // A notice is one line, while a dialog's text may have paragraphs.
+        let say = |text: &str| printer.say(&Report::Notice(secret::hide(&text.replace('\n', " "))));
+        self.answers.agrees(question, say).await
     }
 
     /// Asks a question, and fails unless the answer is yes.
@@ -267,7 +269,12 @@ impl Context {
 
     /// Says what a chat would show as the alerts of a room.
     pub(super) async fn warn_of_alerts(&mut self, room: &RoomName) -> Result<(), Failure> {
-        for warning in Box::pin(warnings::of_alerts(&self.client, room)).await {
+        let warnings = Box::pin(warnings::of_alerts(&self.client, room)).await;
+        if !warnings.is_empty() {
+            // The command may have brought a room of the same name.
+            self.load_titles().await;
+        }
+        for warning in warnings {
             self.notice(warning).await?;
         }
         Ok(())

@@ -24,7 +24,7 @@ impl Hook {
     /// is resolved for that.
     pub(super) fn room_mut(&mut self) -> Option<&mut RoomName> {
         match &mut self.action {
-            Some(HookAction::Add { target, .. }) => Some(target),
+            Some(HookAction::Add { target, .. } | HookAction::Move { to: target, .. }) => Some(target),
             Some(HookAction::Remove { target: Some(target), .. }) if lists_people(target) => Some(target),
             _ => None,
         }

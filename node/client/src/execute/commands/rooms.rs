@@ -166,7 +166,10 @@ async fn warn_of_hooks(run: &mut Run, name: &RoomName) {
     let hooks = run.node().hooks().await.unwrap_or_default();
     for hook in hooks {
         if hook.room == *name {
-            run.notice(format!("the webhook {} posts nothing until you open {name} again", hook.name)).await;
+            let move_hooks = format!("`distchat hook move {name} NEW_ROOM`");
+            let text =
+                format!("the webhook {} posts nothing until you open {name} again, or run {move_hooks}", hook.name);
+            run.notice(text).await;
         }
     }
 }

@@ -48,12 +48,17 @@ pub(super) fn slips(target: &TargetFacts, facts: &Facts<'_>) -> Vec<Slip> {
     if let Some(warning) = &target.private_namesake {
         slips.push(Slip::with_prompt(warning.clone(), "post for the whole team?", NOT_SENT));
     }
+    let move_warning = facts.alert.and_then(|alert| alert.move_warning(Hints::Shell));
+    let is_in_team = facts.room.is_some_and(|room| room.team().is_some());
+    if is_in_team && let Some(warning) = &move_warning {
+        slips.push(Slip::with_prompt(warning.clone(), "send it anyway?", NOT_SENT));
+    }
     slips.extend(target.lookalikes.iter().map(of_lookalike));
     if let Some(warning) = &target.other_addressee {
         let consent = Consent::Assumed { fallback: "it is sent" };
         slips.push(Slip::with_prompt(warning.clone(), "send it to the one who has left?", consent));
     }
-    if let Some(warning) = facts.alert.and_then(|alert| alert.move_warning(Hints::Shell)) {
+    if !is_in_team && let Some(warning) = move_warning {
         slips.push(Slip::in_shell(warning));
     }
     slips

@@ -1,7 +1,10 @@
 //! The user's webhooks in a team's private room whose members have gone on to a fresh one.
 
-use distchat_node::{Move, RoomName};
+use std::collections::BTreeSet;
 
+use distchat_node::{AuthorId, Move, RoomName};
+
+use crate::features::team::report::name;
 use crate::rpc::Client;
 
 /// Returns the names of the webhooks in a room. A node of an older release has none.
@@ -14,21 +17,30 @@ pub(crate) async fn names_in(node: &Client, room: &RoomName) -> Vec<String> {
 pub async fn warnings(node: &Client, only: Option<&RoomName>) -> Vec<String> {
     let mut moves = node.moves().await.unwrap_or_default();
     moves.retain(|moved| moved.room.team().is_some() && only.is_none_or(|room| moved.room == *room));
-    moves.dedup_by(|later, earlier| later.room == earlier.room);
+    let old_rooms: BTreeSet<&RoomName> = moves.iter().map(|moved| &moved.room).collect();
     let mut warnings = Vec::new();
-    for moved in &moves {
-        warnings.extend(warning(node, moved).await);
+    for old in old_rooms {
+        let names = names_in(node, old).await;
+        if names.is_empty() {
+            continue;
+        }
+        let names = names.join(", ");
+        let advice = advice(old, &moves, node.author());
+        warnings.push(format!("your webhooks still post in the old room: {names}; {advice}"));
     }
     warnings
 }
 
-pub(crate) async fn warning(node: &Client, moved: &Move) -> Option<String> {
-    let old = &moved.room;
-    let names = names_in(node, old).await;
-    if names.is_empty() {
-        return None;
+/// Whoever was left out can make a new room, too. So a room is named only with its creator, and only if it has no rival.
+fn advice(old: &RoomName, moves: &[Move], me: AuthorId) -> String {
+    let mut candidates: Vec<&Move> = moves.iter().filter(|moved| moved.room == *old).collect();
+    if candidates.iter().any(|moved| moved.by.author == me) {
+        candidates.retain(|moved| moved.by.author == me);
     }
-    let names = names.join(", ");
-    let new = moved.fresh_room.as_ref().map_or("NEW_ROOM", RoomName::as_str);
-    Some(format!("your webhooks still post in the old room: {names}; `distchat hook move {old} {new}` moves them"))
+    match candidates[..] {
+        [Move { fresh_room: Some(new), by, .. }] => {
+            format!("`distchat hook move {old} {new}` moves them to the one that {} has made", name(by))
+        }
+        _ => format!("`distchat hook move {old} NEW_ROOM` moves them"),
+    }
 }

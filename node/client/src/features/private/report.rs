@@ -503,7 +503,7 @@ pub fn after_move(moved: &Move, hints: Hints) -> String {
     let prefix = hints.prefix();
     let dismiss = if hints != Hints::Shell { "/dismiss".to_owned() } else { format!("{prefix}dismiss {}", moved.room) };
     if moved.room.team().is_some() {
-        let others = format!("`/leave` puts this room away, and `{dismiss}` stays in it");
+        let others = format!("in the old room, `/leave` puts it away, and `{dismiss}` ends this warning");
         return match &moved.fresh_room {
             Some(fresh) => format!("the new room is {fresh}; {others}"),
             None => format!("`{prefix}team` lists the new room if you were added; {others}"),

@@ -1,6 +1,6 @@
 //! What the members of a team's private room should know of those who have left the team, or have returned to it.
 
-use distchat_node::{AUTO_FETCH, AuthorId, ByteSize, FileState, Person, RoomName};
+use distchat_node::{AUTO_FETCH, AuthorId, ByteSize, FileState, FileStatus, Person, RoomName};
 
 use super::report::name;
 use crate::base::enumeration::join_first;
@@ -12,7 +12,7 @@ const MAX_NAMED: usize = 10;
 
 pub(crate) enum Consequence {
     /// The user has returned, and is not in the room.
-    Withheld,
+    Lapsed { can_be_added: bool },
     /// A colleague has returned, and is not in the room.
     Returned(Person),
     /// This computer lacks large files of a former member. They are named with their sizes.
@@ -23,12 +23,12 @@ impl Consequence {
     /// Not yet escaped.
     pub(crate) fn summary(&self) -> String {
         match self {
-            Self::Withheld => {
+            Self::Lapsed { .. } => {
                 "you get nothing new here, because you have left the team since you were added".to_owned()
             }
             Self::Returned(person) => format!("{} is back in the team, but not in this room", name(person)),
             Self::LacksFiles(person, _) => {
-                format!("this room may have lost files of {}, who has left it", name(person))
+                format!("this room may have lost files when {} left the team", name(person))
             }
         }
     }
@@ -36,7 +36,8 @@ impl Consequence {
     /// Not yet escaped.
     pub(crate) fn details(&self) -> String {
         match self {
-            Self::Withheld => "one of its members can add you again".to_owned(),
+            Self::Lapsed { can_be_added: true } => "one of its members can add you again".to_owned(),
+            Self::Lapsed { can_be_added: false } => "nobody can add you again, so begin a new one".to_owned(),
             Self::Returned(_) => "if their computer has release 0.7, they read it all the same".to_owned(),
             Self::LacksFiles(_, files) => {
                 format!("download them while the relay or another member may have them, or ask their sender: {files}")
@@ -51,12 +52,17 @@ pub(crate) async fn consequences(node: &Client, room: &RoomName) -> Vec<Conseque
         return Vec::new();
     }
     let Ok(private) = node.private_team_room(room.clone()).await else { return Vec::new() };
-    if private.is_withheld {
-        return vec![Consequence::Withheld];
+    if private.is_lapsed {
+        let has_other_members = private.members.len() > 1;
+        return vec![Consequence::Lapsed { can_be_added: has_other_members && !private.is_group }];
     }
+    if private.undismissed.is_empty() {
+        return Vec::new();
+    }
+    let lacking = lacking_files(node, room).await;
     let mut consequences = Vec::new();
     for former in private.undismissed {
-        if let Some(files) = lacking_files(node, room, former.person.author).await {
+        if let Some(files) = list_of(&lacking, former.person.author) {
             consequences.push(Consequence::LacksFiles(former.person.clone(), files));
         }
         // Nobody writes to an old group message by name any more.
@@ -68,19 +74,23 @@ pub(crate) async fn consequences(node: &Client, room: &RoomName) -> Vec<Conseque
 }
 
 /// Whether the user has returned to the team, and needs a new invitation to this room.
-pub(super) async fn is_withheld(node: &Client, room: &RoomName) -> bool {
+pub(super) async fn is_lapsed(node: &Client, room: &RoomName) -> bool {
     RoomKind::of(room).is_unlisted()
-        && node.private_team_room(room.clone()).await.is_ok_and(|private| private.is_withheld)
+        && node.private_team_room(room.clone()).await.is_ok_and(|private| private.is_lapsed)
 }
 
-/// Members fetch the smaller files unasked.
-async fn lacking_files(node: &Client, room: &RoomName, sender: AuthorId) -> Option<String> {
-    let mut files = node.room(room)?.files(usize::MAX).await.ok()?;
-    files.retain(|status| status.file.author == sender && status.file.size > AUTO_FETCH);
-    files.retain(|status| status.state != FileState::Held);
-    if files.is_empty() {
-        return None;
-    }
-    let names = files.iter().map(|status| format!("{} ({})", status.file.name, ByteSize(status.file.size)));
-    Some(join_first(names.collect(), MAX_NAMED))
+/// Returns the large files that this computer lacks. Members fetch the smaller ones unasked.
+async fn lacking_files(node: &Client, room: &RoomName) -> Vec<FileStatus> {
+    let Some(room) = node.room(room) else { return Vec::new() };
+    let mut files = room.files(usize::MAX).await.unwrap_or_default();
+    files.retain(|status| status.file.size > AUTO_FETCH && status.state != FileState::Held);
+    files
+}
+
+/// Names the files of one sender, if there are any.
+fn list_of(files: &[FileStatus], sender: AuthorId) -> Option<String> {
+    let of_sender = files.iter().filter(|status| status.file.author == sender);
+    let names: Vec<String> =
+        of_sender.map(|status| format!("{} ({})", status.file.name, ByteSize(status.file.size))).collect();
+    (!names.is_empty()).then(|| join_first(names, MAX_NAMED))
 }

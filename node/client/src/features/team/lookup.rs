@@ -109,6 +109,9 @@ pub async fn resolve_argument(
         let why = format!("the list of people ends in a comma: write it without spaces, as in {typed}WHO");
         return Err(Problem::new("unknown-person", why));
     }
+    if typed.is_conversation() && !typed.is_notes() && purpose != Purpose::Harmless {
+        Box::pin(sync::fetch_rosters(node, patience)).await?;
+    }
     let mut found = resolve(node, typed, purpose).await;
     let Some(team) = typed.team() else { return found };
     let is_short_name = found.as_ref().is_ok_and(|room| room != typed && RoomKind::of(room).is_unlisted());
@@ -127,7 +130,7 @@ pub async fn resolve_argument(
         found = resolve(node, typed, purpose).await;
     }
     if let Ok(room) = &found
-        && Box::pin(departures::is_withheld(node, room)).await
+        && Box::pin(departures::is_lapsed(node, room)).await
     {
         Box::pin(sync::catch_up_all(node, patience)).await?;
     }
@@ -219,21 +222,20 @@ fn names_in(private: &PrivateTeamRoom) -> Vec<String> {
     private.members.iter().chain(&private.former).map(report::name).collect()
 }
 
-/// Returns the private rooms with this label or title. One that was left or renamed counts only if no other fits.
+/// Returns the private rooms with this label or title. One that was left counts only if no other fits.
 fn called<'a>(team: &'a Team, label: &str) -> Vec<&'a PrivateTeamRoom> {
     let mut fitting = Vec::new();
     for private in &team.private_rooms {
         let has_title = team.titles.get(&private.room).is_some_and(|title| titles::is_alike(title, label));
-        if !private.is_group && (private.label == label || has_title) {
+        if !private.is_group && (private.label == label || has_title || is_titled(team, private, label)) {
             fitting.push(private);
         }
     }
-    let is_renamed = |private: &PrivateTeamRoom| {
-        team.titles.get(&private.room).is_some_and(|title| !titles::is_alike(titles::shared_part(title), label))
-    };
-    if fitting.iter().any(|private| !private.is_left && !is_renamed(private)) {
-        fitting.retain(|private| !is_renamed(private));
-    }
+    // A room gives its former name up only to one with fewer readers, so the name never leads to somebody new.
+    let (titled, mut renamed): (Vec<_>, Vec<_>) =
+        fitting.into_iter().partition(|private| is_titled(team, private, label));
+    renamed.retain(|old| !titled.iter().any(|new| !new.is_left && has_fewer_readers(new, old)));
+    let mut fitting = [titled, renamed].concat();
     // A familiar title must not lead quietly to the room that somebody left out still reads.
     for private in &team.private_rooms {
         if !fitting.contains(&private) && fitting.iter().any(|old| replaces(team, private, old)) {
@@ -244,6 +246,16 @@ fn called<'a>(team: &'a Team, label: &str) -> Vec<&'a PrivateTeamRoom> {
         fitting.retain(|private| !private.is_left);
     }
     fitting
+}
+
+/// Whether a room has this title, or would have it but for a clash.
+fn is_titled(team: &Team, private: &PrivateTeamRoom, name: &str) -> bool {
+    let title = team.titles.get(&private.room).unwrap_or(&private.label);
+    titles::is_alike(titles::shared_part(title), name)
+}
+
+fn has_fewer_readers(room: &PrivateTeamRoom, other: &PrivateTeamRoom) -> bool {
+    room.members.len() < other.members.len() && room.members.iter().all(|member| other.members.contains(member))
 }
 
 /// Whether a room's title says that it is the other one without somebody. Renaming either of them tells them apart.

@@ -1,6 +1,6 @@
 //! `team replace`: an admin puts a colleague's new key in the place of a lost one.
 
-use distchat_node::{AuthorId, Person, PrivateError, Role, Team, TeamError, TeamEventKind};
+use distchat_node::{AuthorId, Person, PrivateError, Role, Team, TeamError, TeamEvent, TeamEventKind};
 
 use super::TeamReport;
 use super::report::name;
@@ -26,12 +26,27 @@ pub(crate) async fn old_key(node: &Client, team: &Team, who: &str, new: AuthorId
     candidates.retain(|person| person.author != new && is_meant(person));
     match &candidates[..] {
         [] => Err(TeamError::NoMember(who.to_owned()).into()),
-        [only] => Ok(only.clone()),
+        [only] => check_unused(node, team, only, new).await.map(|()| only.clone()),
         several => {
             let authors = several.iter().map(|person| person.author).collect();
             Err(PrivateError::Ambiguous { who: who.to_owned(), authors }.into())
         }
     }
+}
+
+/// Refuses the key of another colleague, or of a former one. The same person may have joined with it already.
+async fn check_unused(node: &Client, team: &Team, old: &Person, new: AuthorId) -> Result<(), Problem> {
+    let log = node.team_log(team.name.clone()).await?;
+    let is_entry = |event: &&TeamEvent| matches!(event.kind, TeamEventKind::Created | TeamEventKind::Joined);
+    let Some(holder) = log.iter().filter(is_entry).map(|event| &event.by).find(|person| person.author == new) else {
+        return Ok(());
+    };
+    let has_joined_with_it = holder.nick == old.nick && role_of(team, new).is_some();
+    if has_joined_with_it {
+        return Ok(());
+    }
+    let why = format!("this is no new key: {} has been in {} with it", name(holder), team.name);
+    Err(Problem::new("bad-key", why))
 }
 
 /// Returns the former members, without those whose keys were replaced by another colleague's than `new`.

@@ -215,8 +215,8 @@ fn private_room_json(private: &PrivateTeamRoom) -> Value {
     let PrivateTeamRoom { room, label, is_group, is_left, members, former, .. } = private;
     let mut object =
         json!({"room": room, "label": label, "group": is_group, "left": is_left, "members": members, "former": former});
-    if private.is_withheld {
-        object["withheld"] = json!(true);
+    if private.is_lapsed {
+        object["lapsed"] = json!(true);
     }
     object
 }
@@ -284,7 +284,13 @@ fn overview(team: &Team, wording: Wording) -> impl Iterator<Item = String> {
 fn private_room(team: &Team, private: &PrivateTeamRoom, wording: Wording) -> String {
     let title = team.titles.get(&private.room).unwrap_or(&private.label);
     let sort = if private.is_group { "group message" } else { "private" };
-    let people = if private.is_left { "you have left".to_owned() } else { names(&private.members) };
+    let people = if private.is_left {
+        "you have left".to_owned()
+    } else if private.is_lapsed {
+        "you get nothing new".to_owned()
+    } else {
+        names(&private.members)
+    };
     let name = match wording {
         Wording::Released => format!("{} “{title}”", private.room),
         Wording::Plain if private.is_group => title.clone(),

@@ -27,10 +27,10 @@ fn is_other_member_online(team: &Team) -> bool {
     team.members.iter().any(|member| member.online && !member.own)
 }
 
-/// Whether this is a private room that is withheld, or whose other members are all offline.
+/// Whether this is a private room that is lapsed, or whose other members are all offline.
 fn is_deserted(team: &Team, room: &RoomName) -> bool {
     let Some(private) = team.private_rooms.iter().find(|private| private.room == *room) else { return false };
-    if private.is_withheld {
+    if private.is_lapsed {
         return true;
     }
     let mut online = team.members.iter().filter(|member| member.online && !member.own);
@@ -76,6 +76,17 @@ pub(crate) async fn catch_up_all(node: &Client, patience: Duration) -> Result<()
     let teams = node.teams().await?;
     try_join_all(teams.iter().map(|team| catch_up(node, &team.name, patience))).await?;
     catch_up_private_rooms(node, patience).await
+}
+
+/// Lets a node that was started for a command hear who has left or replaced their key, in the teams that have a relay.
+pub(super) async fn fetch_rosters(node: &Client, patience: Duration) -> Result<(), Problem> {
+    if node.is_attached() {
+        return Ok(());
+    }
+    let mut teams = node.teams().await?;
+    teams.retain(|team| team.relay.is_some() && team.role.is_some());
+    try_join_all(teams.iter().map(|team| wait(node, &team.name, patience))).await?;
+    Ok(())
 }
 
 /// Fetches the titles and the invitations to private rooms, which are messages, once the rosters have caught up.

@@ -75,14 +75,15 @@ impl Alert {
         Question { room: self.room.clone(), answers: self.answers.clone(), ..Question::new(self.title, &*self.text) }
     }
 
-    fn is_move_from(&self, room: &RoomName) -> bool {
+    pub(super) fn is_move_from(&self, room: &RoomName) -> bool {
         self.moved.as_ref().is_some_and(|moved| moved.room == *room)
     }
 
     /// Whether the user is asked before they post in this room: others have moved on from it, or its other author has
     /// replaced their key.
     pub fn precedes_posts_in(&self, room: &RoomName) -> bool {
-        let offers_key = self.title == new_key::TITLE && room.is_conversation() && !self.answers.is_empty();
+        let rebinds = |answer: &Answer| matches!(answer.command, Command::Private(PrivateAction::Rebind { .. }));
+        let offers_key = self.answers.iter().any(rebinds);
         self.room.as_ref() == Some(room) && (self.moved.is_some() || offers_key)
     }
 

@@ -8,16 +8,14 @@ use crate::features::hooks::left_behind;
 use crate::features::private::PrivateAction;
 use crate::features::team::departures::{self, Consequence};
 use crate::features::team::report::name;
+use crate::model::command::Command;
 use crate::rpc::Client;
 
 /// `others` are the alerts so far, among which the room's moves are.
 pub(super) async fn alerts(node: &Client, room: &RoomName, others: &[Alert]) -> Vec<Alert> {
     let mut alerts = Vec::new();
-    let moved = others.iter().filter_map(|alert| alert.moved.as_ref()).find(|moved| moved.room == *room);
-    if room.team().is_some()
-        && let Some(moved) = moved
-        && let Some(warning) = left_behind::warning(node, moved).await
-    {
+    let is_old_room = others.iter().any(|alert| alert.is_move_from(room));
+    if is_old_room && let Some(warning) = left_behind::warnings(node, Some(room)).await.pop() {
         let alert = Alert::notice("webhooks", room, "your webhooks still post here".to_owned(), format!("{warning}."));
         alerts.push(Alert { hint: "`distchat hook move`", ..alert });
     }
@@ -32,7 +30,9 @@ fn of_consequence(room: &RoomName, consequence: &Consequence) -> Alert {
     let text = format!("{summary}: {}.", consequence.details());
     let dismiss = Answer::to_alert("do not tell me again", PrivateAction::Dismiss.into()).typed_as("/dismiss");
     let (hint, answers) = match consequence {
-        Consequence::Withheld => ("ask a member to add you", Vec::new()),
+        Consequence::Lapsed { .. } => {
+            ("/leave", vec![Answer::to_alert("leave this room", Command::Leave(None)).typed_as("/leave")])
+        }
         Consequence::Returned(person) => {
             let remove = PrivateAction::Remove { who: vec![person.author.to_string()], yes: false };
             let fresh_room = Answer::to_alert(format!("make a new room without {}", name(person)), remove.into());

@@ -16,6 +16,8 @@ pub(crate) enum HookError {
     Unknown,
     #[error("several rooms have a webhook of this name: use `distchat hook remove ROOM NAME`")]
     Ambiguous,
+    #[error("{0} already has a webhook named {1}: remove one of the two first")]
+    NameTaken(RoomName, String),
     #[error("webhooks cannot be served on {0} ({1}): free that address, or choose another with `distchat hook listen`")]
     Listen(SocketAddr, io::Error),
     #[error("{} cannot be read ({}), so no webhook works; if it is damaged, delete it and add them again", .0.display(), .1)]
@@ -29,7 +31,10 @@ pub(crate) enum HookError {
          the new room, and `distchat dismiss {0}` stays in the old one"
     )]
     Moved(RoomName),
-    #[error("you have left {0}: join it again, in the chat or by repeating `distchat hook add`")]
+    #[error(
+        "you have left {0}: `distchat hook move {0} NEW_ROOM` lets the webhook post elsewhere; or join it again, in \
+         the chat or by repeating `distchat hook add`"
+    )]
     Left(RoomName),
     #[error(transparent)]
     Room(#[from] RoomError),
@@ -38,7 +43,7 @@ pub(crate) enum HookError {
 impl HookError {
     pub(crate) fn code(&self) -> &'static str {
         match self {
-            Self::InMemory | Self::TooMany(_) | Self::Ambiguous => "bad-hook",
+            Self::InMemory | Self::TooMany(_) | Self::Ambiguous | Self::NameTaken(..) => "bad-hook",
             Self::Unknown => "no-such-hook",
             Self::Listen(..) => "listen",
             Self::Unreadable(..) | Self::Unwritable(..) => "hook-state",

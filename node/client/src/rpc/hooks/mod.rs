@@ -153,6 +153,19 @@ impl Hooks {
         Ok(room)
     }
 
+    /// Fails unless a room has hooks, and the other room has none of their names.
+    pub(crate) async fn check_move(&self, node: &Node, from: &RoomName, to: &RoomName) -> Result<(), HookError> {
+        let hooks = self.list(node).await?;
+        let names: Vec<&String> = hooks.iter().filter(|hook| hook.room == *from).map(|hook| &hook.name).collect();
+        if names.is_empty() {
+            return Err(HookError::Unknown);
+        }
+        match hooks.iter().find(|hook| hook.room == *to && names.contains(&&hook.name)) {
+            Some(namesake) => Err(HookError::NameTaken(to.clone(), namesake.name.clone())),
+            None => Ok(()),
+        }
+    }
+
     /// Points the hooks of one room at another, and returns them.
     pub(crate) async fn move_all(&self, node: &Node, from: &RoomName, to: &RoomName) -> Result<Vec<Hook>, HookError> {
         let target = Target::of(node, &node.open_to_post(to).await?);
@@ -162,9 +175,6 @@ impl Hooks {
         for hook in saved.hooks.iter_mut().filter(|hook| hook.target.display_name(node) == *from) {
             hook.target = target.clone();
             moved.push(hook.name.to_string());
-        }
-        if moved.is_empty() {
-            return Err(HookError::Unknown);
         }
         self.commit(node, &mut state, saved, None).await?;
         drop(state);

@@ -39,6 +39,8 @@ operations! {
     /// Lets the hooks of a room post in another, with the same URLs. Returns them.
     #[operation("hook-move", Once, answer = "hooks")]
     fn move_hooks(&self, from: RoomName, to: RoomName) -> Vec<Hook> {
+        // Joining may create a room, so it waits until there is something to move.
+        self.hooks.check_move(&self.node, &from, &to).await?;
         let room = self.node.join(&to).await?;
         Ok(self.hooks.move_all(&self.node, &from, room.name()).await?)
     }
