@@ -44,6 +44,8 @@ async fn old_additions_and_last_title_are_deposited_again() {
     store.sql("INSERT INTO mailbox SELECT no, 1, 0, 0 FROM room").await;
 
     assert!(store.renew_nick(room).await.unwrap());
+    let settings = store.settings(room, Timestamp::MAX).await.unwrap();
+    store.deposit_again(room, settings).await.unwrap();
     store.deposit_again(room, vec![expected[2]]).await.unwrap();
     let waiting = store.outbox(room, Stage::Waiting..=Stage::Waiting, 9).await.unwrap();
     assert_eq!(waiting.iter().map(|letter| letter.key).collect::<Vec<_>>(), expected);

@@ -15,10 +15,10 @@ use crate::execute::target::{self, DefaultTarget, LOOK_BACK};
 use crate::features::private::via::mailbox;
 use crate::features::private::{PrivateAction, former, secret};
 use crate::features::team::groups::Addressees;
-use crate::features::team::{hiding, mentions};
+use crate::features::team::{hiding, mentions, sync};
 use crate::features::{catch_up, devices};
 use crate::model::command::{Command, KEY_CHOSEN_LATER};
-use crate::model::question::{self, addressee, new_key};
+use crate::model::question::{self, Question, addressee, new_key};
 use crate::model::report::{COPIES_STAY, Report};
 use crate::rpc::{Problem, Room};
 
@@ -29,11 +29,20 @@ const SHORT_EXCERPT: usize = 40;
 /// How long a computer whose clock was never set waits for a peer, who tells it the time.
 const CLOCK_WAIT: Duration = Duration::from_secs(3);
 
+/// Returns the question before `command`, if the addressee has replaced their key.
+async fn question_of_key(run: &Run, to: &RoomName, command: Command) -> Result<Option<Question>, Problem> {
+    let node = run.node();
+    if let Some(linger) = run.policy().waiting.for_own_node(&node) {
+        Box::pin(sync::fetch_rosters(&node, to, linger)).await?;
+    }
+    Ok(new_key::before(&node, run.policy(), to, command).await)
+}
+
 pub(super) async fn write_to(run: &mut Run, mut name: RoomName) -> Result<(), Problem> {
     let node = run.node();
     if name.is_conversation() {
         mailbox::look_for(&node, &name).await;
-        if let Some(question) = new_key::before(&node, run.policy(), &name, Command::WriteTo(name.clone())).await {
+        if let Some(question) = question_of_key(run, &name, Command::WriteTo(name.clone())).await? {
             return run.ask(question).await;
         }
         name = rooms::conversation(run, &name).await?;
@@ -187,7 +196,7 @@ async fn try_message(run: &mut Run, to: &RoomName, text: String) -> Result<(), P
         return run.ask(question).await;
     }
     let message = PrivateAction::Message { to: to.clone(), is_marked: false, text: text.clone() };
-    if let Some(question) = new_key::before(&node, run.policy(), to, message.into()).await {
+    if let Some(question) = question_of_key(run, to, message.into()).await? {
         return run.ask(question.holding(format!("/msg {} {text}", to.label()))).await;
     }
     let name = rooms::conversation(run, to).await?;

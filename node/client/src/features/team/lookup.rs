@@ -109,8 +109,8 @@ pub async fn resolve_argument(
         let why = format!("the list of people ends in a comma: write it without spaces, as in {typed}WHO");
         return Err(Problem::new("unknown-person", why));
     }
-    if typed.is_conversation() && !typed.is_notes() && purpose != Purpose::Harmless {
-        Box::pin(sync::fetch_rosters(node, patience)).await?;
+    if purpose != Purpose::Harmless {
+        Box::pin(sync::fetch_rosters(node, typed, patience)).await?;
     }
     let mut found = resolve(node, typed, purpose).await;
     let Some(team) = typed.team() else { return found };

@@ -78,9 +78,10 @@ pub(crate) async fn catch_up_all(node: &Client, patience: Duration) -> Result<()
     catch_up_private_rooms(node, patience).await
 }
 
-/// Lets a node that was started for a command hear who has left or replaced their key, in the teams that have a relay.
-pub(super) async fn fetch_rosters(node: &Client, patience: Duration) -> Result<(), Problem> {
-    if node.is_attached() {
+/// Lets a node that was started for a command hear who has left or replaced their key, before it writes in a
+/// conversation. Only a team with a relay is sure to answer.
+pub(crate) async fn fetch_rosters(node: &Client, room: &RoomName, patience: Duration) -> Result<(), Problem> {
+    if node.is_attached() || !room.is_conversation() || room.is_notes() {
         return Ok(());
     }
     let mut teams = node.teams().await?;
