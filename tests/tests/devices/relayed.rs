@@ -3,11 +3,11 @@
 use distchat_tests::{
     Launch, Machine,
     helpers::{
-        command::{has_text, patient, run},
+        command::{has_text, patient, run, string_of},
         devices::link,
         disk::is_on_disk,
         relay::{LocalRelay, remote},
-        team::{create_remote_team, create_room, fetch},
+        team::{GENERAL, create_remote_team, create_room, fetch},
         wait::wait_line,
     },
 };
@@ -116,4 +116,22 @@ fn delete_means_the_latest_message_of_either_device() {
     run(&team.desktop, &["delete", "dm/bob"]);
     let texts = fetch(&team.bob, "dm/ann");
     assert!(has_text(&texts, "keep me") && !has_text(&texts, "a slip"), "{texts:?}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn laptop_follows_a_return_to_the_team() {
+    let Team { relay: _relay, desktop, laptop, bob } = team();
+    run(&desktop, &["team", "owner", "acme", "bob", "--yes"]);
+    run(&laptop, &["team", "leave", "acme", "--yes"]);
+    fetch(&bob, GENERAL);
+    let invitation = string_of(&run(&bob, &["team", "invite", "acme"])[0]["invitation"]);
+    let mut bobs_chat = bob.clone().start();
+    run(&desktop, &["team"]);
+    run(&desktop, &["accept", &invitation]);
+    run(&bob, &["send", GENERAL, "welcome back"]);
+    bobs_chat.stop();
+
+    let _laptops_chat = laptop.clone().start();
+    wait_line(&laptop, GENERAL, "welcome back");
 }

@@ -95,13 +95,23 @@ pub(super) const EXCUSES: &[Excuse] = &[
         quote: "It has your earlier conversations, notes and files",
         applies: |case| {
             let Breach::Missing { post, .. } = case.breach else { return false };
-            let Room::Between(people) = &post.room else { return false };
+            let replaced_at = case.model.people[&case.reader.owner].key_replaced_at;
+            is_direct(&post.room) && replaced_at.is_some_and(|time| time > post.time)
+        },
+    },
+    Excuse {
+        name: "restored-conversation",
+        document: "docs/reference/devices.md",
+        quote: "Direct messages that this computer lacks, such as those newer than a backup, stay only with your contacts.",
+        applies: |case| {
+            let Breach::Missing { post: post @ Post { room: Room::Between(people), .. }, .. } = case.breach else {
+                return false;
+            };
             let is_later = |time: Option<Time>| time.is_some_and(|time| time > post.time);
-            let has_new_key = |person: &Person| is_later(case.model.people[person].key_replaced_at);
-            // A restored computer gets its conversations back from the other person's current profile.
             let is_restored = is_later(case.model.computers[&case.reader].restored_at);
-            let is_in_old_profile = has_new_key(&case.reader.owner) || (is_restored && people.iter().any(has_new_key));
-            is_direct(&post.room) && is_in_old_profile
+            let has_new_key = |person: &Person| is_later(case.model.people[person].key_replaced_at);
+            let is_contact_away = case.meeting == Meeting::InTurn || people.iter().any(has_new_key);
+            is_direct(&post.room) && is_restored && is_contact_away
         },
     },
     Excuse {
@@ -167,9 +177,8 @@ pub(super) const EXCUSES: &[Excuse] = &[
                 [membership.left_at, membership.key_replaced_at].into_iter().flatten().any(|time| time > post.time)
             };
             let has_two_computers = case.model.computers.contains_key(&case.reader.owner.laptop());
-            let is_restored = case.model.computers[&case.reader].restored_at.is_some();
             let is_direct_with_former = is_direct(&post.room) && people.iter().any(has_gone);
-            case.meeting == Meeting::InTurn && (has_two_computers || is_restored) && is_direct_with_former
+            case.meeting == Meeting::InTurn && has_two_computers && is_direct_with_former
         },
     },
 ];

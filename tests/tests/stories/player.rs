@@ -230,11 +230,18 @@ impl Player {
         let invitation = self.world.run(admin, &["team", "invite", "acme"]).expect_success().text("invitation");
         self.world.script.capture("invitation", "invitation", &invitation);
         let is_in = self.world.run(newcomer, &["--nick", person.name(), "accept", &invitation]).is_success();
+        let mut is_outdated = false;
         if !is_in {
-            eventually("the newcomer is a member", || {
+            eventually("the newcomer has an answer", || {
                 self.world.run(admin, &["history", team::GENERAL, "--sync"]);
-                self.world.run(newcomer, &["team"]).field("teams")[0]["standing"] == "member"
+                let standing = self.world.run(newcomer, &["team"]).field("teams")[0]["standing"].clone();
+                is_outdated = standing["refused"] == "outdated";
+                is_outdated || standing == "member"
             });
+        }
+        // The admin had not heard that they had left. The refusal says to ask for a new invitation.
+        if is_outdated {
+            return self.admit(admin, person);
         }
         self.read_key(person);
     }

@@ -102,7 +102,7 @@ fn only_members_write_directly_without_a_request() {
 #[ignore = "slow"]
 fn retired_keys_are_out_and_the_new_key_owns_the_team() {
     let [mut ann, bob, mut dan] = team_on(&Machine::loopback(), ["ann", "bob", "dan"]);
-    for (chat, advice) in [(&mut dan, "team invite acme"), (&mut ann, "acme")] {
+    for (chat, advice) in [(&mut dan, "team replace acme dan"), (&mut ann, "acme")] {
         let old = chat.author();
         chat.stop();
         let thief = Intruder::of(chat);

@@ -182,6 +182,12 @@ pub(crate) fn relay(record: &TeamRecord, me: AuthorId) -> Option<&RelayAddress> 
     is_needed.then_some(relay)
 }
 
+/// The relay of a team that the user is out of. Only there can a device hear that they have returned on another one.
+pub(crate) fn relay_for_return(record: &TeamRecord, me: AuthorId) -> Option<&RelayAddress> {
+    let is_out = matches!(record.standing(me), TeamStanding::Left | TeamStanding::Removed);
+    record.mail.relay.as_ref().filter(|_| is_out)
+}
+
 pub(crate) fn is_deposited(record: &TeamRecord) -> bool {
     let (heads, _) = &record.mail.deposited;
     heads == record.roster.heads()
@@ -189,8 +195,13 @@ pub(crate) fn is_deposited(record: &TeamRecord) -> bool {
 
 /// Whether this node should deposit the roster now.
 pub(crate) fn is_due(record: &TeamRecord, me: AuthorId, now_ms: u64) -> bool {
-    let is_or_was_member = matches!(record.standing(me), TeamStanding::Member | TeamStanding::Left);
-    let may_deposit = is_or_was_member && !record.is_inherited(me);
+    let may_deposit = match record.standing(me) {
+        TeamStanding::Member => true,
+        TeamStanding::Left => !record.is_inherited(me),
+        // The leave may have expired at the relay before any member has heard of it. They would ignore the claim.
+        TeamStanding::Joining => record.has_resigned(me),
+        TeamStanding::Behind | TeamStanding::Removed | TeamStanding::Refused(_) => false,
+    };
     let (_, deposited_ms) = record.mail.deposited;
     let needs_renewal = now_ms.abs_diff(deposited_ms) > RENEWAL_MS;
     may_deposit && (!is_deposited(record) || needs_renewal)

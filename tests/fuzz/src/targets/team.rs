@@ -24,7 +24,7 @@ const MAX_ROOMS: usize = 0;
 const MAX_TEAMS: usize = 0;
 const MAX_TITLE_CHARS: usize = 0;
 const MAX_UNLISTED: usize = 0;
-const MIN_ALIAS_DIGITS: usize = 0;
+const MIN_ALIAS_DIGITS: usize = 6;
 
 static TEAM: LazyLock<TeamId> = LazyLock::new(|| super::roster::founded().id());
 static INVITATION: LazyLock<AuthorId> =

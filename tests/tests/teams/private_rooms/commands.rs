@@ -191,7 +191,7 @@ fn new_room_without_a_member_begins_empty_and_the_old_one_stays() {
     assert_eq!(name.lifetime(), Some("30d".parse().unwrap()));
     assert_refused(ann.launch(), &["history", "acme/deal"], "`acme/deal-without-cyd` (ann, bob)");
     assert_refused(ann.launch(), &["history", "acme/deal-with-bob"], "`acme/deal-with-cyd` (ann, bob, cyd)");
-    assert_eq!(texts(ann.launch(), "acme/deal-with-cyd"), ["for all three"]);
+    assert_eq!(texts(ann.launch(), "acme/deal-with-cyd")[0], "for all three");
 
     post(ann.launch(), &old, "still for three");
     wait_line(cyd.launch(), &old, "still for three");

@@ -1,6 +1,6 @@
 //! Carries the rosters of teams, and the claims of newcomers, through the mailboxes of their relays. This comes first in each round.
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use distchat_crdt::{
     relay::{RelayAddress, Tag},
@@ -16,7 +16,7 @@ use super::{
 };
 use crate::{
     account::{
-        AccountInput,
+        Account, AccountInput,
         teams::{
             TeamInput, TeamRecord, claims,
             mail::{self, MailInput, Parcel},
@@ -72,6 +72,8 @@ impl RosterProgress {
 
 pub(in crate::node) struct RosterMail {
     progress: watch::Sender<SortedMap<TeamId, RosterProgress>>,
+    /// The teams whose mailboxes this node has asked since its start.
+    asked: watch::Sender<BTreeSet<TeamId>>,
     account: Arc<AccountFile>,
     network: Network,
     events: Arc<EventHub>,
@@ -82,6 +84,7 @@ impl RosterMail {
     pub(super) fn new(wiring: &Wiring) -> Self {
         Self {
             progress: watch::Sender::default(),
+            asked: watch::Sender::default(),
             account: wiring.account.clone(),
             network: wiring.shared.network.clone(),
             events: wiring.shared.events.clone(),
@@ -94,7 +97,7 @@ impl RosterMail {
         let account = self.account.read();
         let mut wanted = Vec::new();
         for team in account.teams.iter() {
-            if let Some(present) = mail::relay(team, account.me) {
+            if let Some(present) = self.relay(&account, team) {
                 wanted.push((Some(team.id()), present.clone()));
             }
         }
@@ -104,6 +107,13 @@ impl RosterMail {
             }
         }
         wanted
+    }
+
+    /// A linked device of a former member asks once after its start.
+    fn relay<'a>(&self, account: &Account, team: &'a TeamRecord) -> Option<&'a RelayAddress> {
+        let may_have_returned = account.devices.has_others() && !self.asked.borrow().contains(&team.id());
+        let for_return = mail::relay_for_return(team, account.me).filter(|_| may_have_returned);
+        mail::relay(team, account.me).or(for_return)
     }
 
     fn progress(&self, team: TeamId) -> RosterProgress {
@@ -172,10 +182,11 @@ impl RosterMail {
         let me = self.account.me();
         let mut progress_by_team = SortedMap::new();
         for team in account.teams.iter() {
-            if let Some(mailbox) = self.mailbox(team.id(), mail::relay(team, me)) {
+            if let Some(mailbox) = self.mailbox(team.id(), self.relay(&account, team)) {
                 let mut progress = self.progress(team.id());
                 let was_overdue = progress.is_overdue;
                 let failure = mailbox.exchange(&mut progress, is_urgent).await.err();
+                self.asked.send_if_modified(|asked| asked.insert(team.id()));
                 if progress.is_overdue && !was_overdue {
                     self.events.warn("team-waiting", format!("{}: {}", team.alias, JoinProgress::Overdue));
                 }
@@ -251,7 +262,6 @@ impl RosterMailbox<'_> {
         // A node that has just connected, or runs for one command, may be gone in a moment. So it waits for nobody.
         let answers_at_once = is_urgent || last_fetched.is_none() || self.defer_joins;
         Box::pin(self.answer_claims(progress, answers_at_once)).await?;
-        Box::pin(self.deposit_claim(progress, is_urgent)).await?;
 
         let record = self.record()?;
         let me = self.account.me();
@@ -268,6 +278,8 @@ impl RosterMailbox<'_> {
                 progress.deposit_at = Some(planned.unwrap_or_else(time_to_step_in));
             }
         }
+        // This follows the roster, by which the members judge it.
+        Box::pin(self.deposit_claim(progress, is_urgent)).await?;
         match mail::receipt(&record, me) {
             Some(receipt) => self.deposit(vec![receipt], MailInput::Receipted(heads.clone())).await,
             None => Ok(()),
