@@ -229,9 +229,9 @@ impl Player {
         }
         let invitation = self.world.run(admin, &["team", "invite", "acme"]).expect_success().text("invitation");
         self.world.script.capture("invitation", "invitation", &invitation);
-        let is_in = self.world.run(newcomer, &["--nick", person.name(), "accept", &invitation]).is_success();
-        let mut is_outdated = false;
-        if !is_in {
+        let accepted = self.world.run(newcomer, &["--nick", person.name(), "accept", &invitation]);
+        let mut is_outdated = accepted.stderr.contains("from before you left");
+        if !accepted.is_success() && !is_outdated {
             eventually("the newcomer has an answer", || {
                 self.world.run(admin, &["history", team::GENERAL, "--sync"]);
                 let standing = self.world.run(newcomer, &["team"]).field("teams")[0]["standing"].clone();
