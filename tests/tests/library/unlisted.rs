@@ -158,7 +158,7 @@ async fn added_colleague_gets_members_and_news_but_no_direct_message() {
         if let Some(Event::Warning { message, .. }) = update.into_event()
             && message.contains("bob is back in the team")
         {
-            assert!(message.ends_with("written meanwhile: deal; bob, cyd"), "{message}");
+            assert!(message.ends_with("has release 0.7: deal; bob (former), cyd"), "{message}");
             break;
         }
     }
