@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use distchat_node::{
     Key, Line, Member, MessageId, NotifyLevel, ProfileState, RoomInfo, RoomName, RoomRelay, RoomTopic, StateChange,
@@ -17,7 +18,7 @@ use super::thread_view::ThreadView;
 use super::transcript::names::MemberNames;
 use super::transcript::notes::{Note, Notes};
 use super::transcript::traces::Routes;
-use super::transcript::{Loaded, Transcript, notable_delay};
+use super::transcript::{Loaded, MIN_SHOWN_DELAY, Transcript, notable_delay};
 
 /// How many messages dated in the future are kept. Further ones are only counted.
 const MAX_FUTURE: usize = 200;
@@ -72,6 +73,8 @@ pub(super) struct RoomView {
     pub(super) unread_divider: Option<Key>,
     /// The last value of `unread_divider` that the user has seen.
     seen_divider: Option<Key>,
+    /// When the user last wrote a line in this chat, in milliseconds since 1970.
+    last_written_ms: Option<u64>,
     pub(super) unread: u64,
     pub(super) mentions: u64,
     /// Whether the user has seen lines that arrived late. To tell the node, the chat saves the same position again.
@@ -116,6 +119,7 @@ impl RoomView {
             read: None,
             unread_divider: None,
             seen_divider: None,
+            last_written_ms: None,
             unread: 0,
             mentions: 0,
             has_seen_late: false,
@@ -426,11 +430,26 @@ impl RoomView {
         if line.muted {
             return false;
         }
-        let was_missed = notable_delay(line).is_some() && !line.among_read;
-        if was_missed {
+        if self.was_missed(line) {
             self.put_divider_above(line.key);
         }
         self.read_or_count(line, is_looking)
+    }
+
+    /// Whether a line is unread, although newer ones have come before it.
+    fn was_missed(&self, line: &Line) -> bool {
+        // During a catch-up, the node gives a line no delay for being older than what the user writes meanwhile.
+        let lead_ms = self.last_written_ms.map_or(0, |written_ms| written_ms.saturating_sub(line.key.time.millis()));
+        let is_overtaken_by_user = Duration::from_millis(lead_ms) >= MIN_SHOWN_DELAY;
+        (notable_delay(line).is_some() || is_overtaken_by_user) && !line.among_read
+    }
+
+    /// Takes note that the user has written a line outside of threads. `now` is in milliseconds since 1970.
+    pub(super) fn user_writes(&mut self, now: u64) {
+        self.last_written_ms = Some(now);
+        self.unread_divider = None;
+        self.reading_pause = None;
+        self.thread = None;
     }
 
     /// Makes sure that a line stands below the unread divider. What the user has written since may have removed that.

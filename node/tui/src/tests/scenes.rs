@@ -524,6 +524,20 @@ fn unread_marker_stays_until_seen() {
 }
 
 #[test]
+fn lines_of_a_catch_up_are_new_although_the_user_writes_during_it() {
+    let mut scene = Scene::new(80, 24).with_history([message(1, 2, "see you tomorrow")]);
+    scene.types("good morning");
+    scene.press(KeyCode::Enter);
+    scene.arrives(message(3_600, OWN, "good morning"));
+    for second in (2..5).rev() {
+        scene.arrives(message(second, 2, &format!("missed {second}")));
+    }
+    let rows = scene.transcript();
+    let divider = rows.iter().position(|row| row.contains("── new ──")).expect("there is a divider");
+    assert!(rows[divider + 1].ends_with("│ missed 2"), "{}", scene.screen());
+}
+
+#[test]
 fn line_both_loaded_and_received_counts_once() {
     let mut scene = Scene::new(80, 24);
     scene.open("rust");

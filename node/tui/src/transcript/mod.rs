@@ -45,7 +45,7 @@ const MAX_LATE: usize = 1_000;
 /// How many rows are shown above a message that the reader jumps to.
 const CONTEXT_ROWS: isize = 3;
 /// A smaller delay is not mentioned: messages overtake each other on the way.
-const MIN_SHOWN_DELAY: Duration = Duration::from_secs(2);
+pub(super) const MIN_SHOWN_DELAY: Duration = Duration::from_secs(2);
 
 /// How many of the user's own lines the reading position stays behind, at most. The node reads them for each count.
 const MAX_OWN_AFTER_POSITION: usize = 20;

@@ -162,6 +162,7 @@ impl App {
             self.warn_that_copies_stay(&post);
         }
 
+        let now = self.now;
         let Some(room) = self.room_mut() else {
             return self.error_notice(NO_ROOM);
         };
@@ -183,9 +184,7 @@ impl App {
         {
             thread.user_replies();
         } else if post.is_line() {
-            room.unread_divider = None;
-            room.reading_pause = None;
-            room.thread = None;
+            room.user_writes(now);
             self.move_reader(RoomView::go_to_newest);
         }
         self.save_as_joined(&name);
