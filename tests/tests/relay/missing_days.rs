@@ -9,7 +9,7 @@ use distchat_tests::{
     PATIENCE, Relay, Terminal,
     clock::Clock,
     helpers::{
-        command::{assert_has, attempt, first_of_kind, run, run_plain},
+        command::{assert_has, attempt, author, first_of_kind, run, run_plain},
         page::open_page,
         private::invitation_to,
         relay::remote,
@@ -248,6 +248,22 @@ fn wiped_relay_and_short_keep_leave_gaps_also_for_a_backup_and_a_newcomer() {
     assert_gap(&restored, "p/team");
     run(&dan, &["accept", &invitation]);
     assert_has(&sync(&dan, "p/team", 0), "messages up to");
+}
+
+#[test]
+#[ignore = "slow"]
+fn new_key_is_told_of_the_days_that_its_computer_has_missed() {
+    let Some(calendar) = Calendar::new() else { return };
+    let (_relay, address) = calendar.local_relay(Machine::loopback().chat("relay"));
+    let [ann, bob] = ["ann", "bob"].map(|name| calendar.dated(remote(name)));
+    team_after_45_days(&calendar, &address, &ann, &bob);
+
+    run(&bob, &["retire", "--yes", "--linger", "1"]);
+    run(&ann, &["team", "replace", "acme", "bob", &author(&bob), "--yes", "--linger", "1"]);
+    eventually("the new key is a member", || {
+        first_of_kind(&run(&bob, &["team"]), "teams")["teams"][0]["standing"] == "member"
+    });
+    assert_has(&sync(&bob, GENERAL, 0), MISSING);
 }
 
 #[test]

@@ -21,6 +21,7 @@ use crate::{
     model::{
         error::RoomError,
         private::gap::{Checkpoint, Coverage, Evidence, Gap, Lacked},
+        team::TeamStanding,
         update::Update,
     },
     net::relay::gaps::{GapsRequest, PeerGaps},
@@ -112,9 +113,7 @@ impl Gaps {
             return;
         }
         for entry in account.rooms.iter().filter(|entry| entry.via.relay.is_some()) {
-            let had_none =
-                before.rooms.get(entry.topic()).is_some_and(|old| old.is_joined() && old.via.relay.is_none());
-            if had_none {
+            if was_used_without_relay(&before, entry.topic()) {
                 self.shared.state.edit(|stored| {
                     stored.coverage.entry(entry.topic()).or_default().start_at(now_ms());
                     true
@@ -326,6 +325,15 @@ impl Gaps {
         let room = self.rooms.get(entry.name.expose())?;
         Some(room.slot().clone())
     }
+}
+
+/// Whether the others in a room had no relay either. While the user is out of a team, or their room has lapsed, only they lack it.
+fn was_used_without_relay(account: &Account, room: Topic) -> bool {
+    let Some(entry) = account.rooms.get(room) else { return false };
+    let team = entry.team.and_then(|team| account.teams.get(team));
+    let is_out_of_team = team.is_some_and(|team| team.standing(account.me) != TeamStanding::Member);
+    let is_shut_out = is_out_of_team || account.is_lapsed(room);
+    entry.is_joined() && entry.via.relay.is_none() && !is_shut_out
 }
 
 /// Whether a room can get new gaps. An anchor stands for its periods, and nobody writes in an earlier room.
