@@ -3,7 +3,7 @@
 use distchat_tests::{
     Launch, Machine,
     helpers::{
-        command::{has_text, patient, run, string_of},
+        command::{assert_has, has_text, patient, run, run_plain, string_of},
         devices::link,
         disk::is_on_disk,
         relay::{LocalRelay, remote},
@@ -54,6 +54,20 @@ fn rooms_begun_on_the_laptop_open_on_the_desktop() {
     run(&team.desktop, &["send", "dm/bob,cyd", "from the desktop"]);
     assert_eq!(fetch(&team.desktop, "acme/deal"), ["in private"]);
     assert_eq!(fetch(&team.bob, "dm/ann,cyd"), ["from the laptop", "from the desktop"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn room_without_colleagues_says_when_the_desktop_gets_it() {
+    let team = team();
+    let said = run_plain(&team.laptop, &["team", "room", "acme/drafts", "--private"], "", 0);
+    assert_has(&said, "your other devices get acme/drafts when they are online together");
+    let teams = run(&team.laptop, &["team"]);
+    let drafts = string_of(&teams[0]["teams"][0]["private_rooms"][0]["room"]);
+    run(&team.laptop, &["send", &drafts, "a draft"]);
+    run(&team.laptop, &["invite", &drafts, "bob"]);
+    fetch(&team.desktop, GENERAL);
+    assert_eq!(fetch(&team.desktop, "acme/drafts"), ["a draft"]);
 }
 
 #[test]

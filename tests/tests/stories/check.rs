@@ -188,7 +188,8 @@ impl Look<'_> {
         let is_shown = |word| self.view.shown.contains(&word);
         let is_lacking = post.word.is_some_and(|word| !is_shown(word) && !self.player.model.is_replaced(word));
         let is_unchanged = post.replaces.is_some_and(is_shown);
-        if !(is_lacking || is_unchanged) || self.is_told_of_gap(post) || self.is_told_of_earlier_group(post) {
+        let is_told = self.is_told_of_gap(post) || self.is_told_of_earlier_group(post) || self.is_told_to_meet(post);
+        if !(is_lacking || is_unchanged) || is_told {
             return;
         }
         let is_within_reach = post.word.is_some_and(|word| self.within_reach.contains(&word));
@@ -226,6 +227,12 @@ impl Look<'_> {
         let model = &self.player.model;
         let needs_old_mail = model.is_beyond_relay(model.original_of(post).day) || !self.has_room(post);
         self.meeting == Meeting::InTurn && is_told && needs_old_mail
+    }
+
+    /// A room without other members waits until its creator's devices meet.
+    fn is_told_to_meet(&self, post: &Post) -> bool {
+        let Room::Team(number) = post.room else { return false };
+        self.meeting == Meeting::InTurn && self.player.rooms_for_later.contains(&number)
     }
 
     fn is_told_of_earlier_group(&self, post: &Post) -> bool {

@@ -1,6 +1,9 @@
 //! Plays the steps of a story with the real program, and tells the model of those that it reports as done.
 
-use std::{collections::BTreeMap, fs};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs,
+};
 
 use distchat_tests::helpers::{team, wait::eventually};
 
@@ -25,6 +28,8 @@ pub(super) struct Player {
     /// The local names of the team's rooms.
     pub(super) room_names: BTreeMap<RoomNumber, String>,
     pub(super) sent: BTreeMap<Word, Sent>,
+    /// The rooms of which the creator was told that their other devices get them only later, until somebody is added.
+    pub(super) rooms_for_later: BTreeSet<RoomNumber>,
     /// The current keys of those who have ever joined.
     pub(super) keys: BTreeMap<Person, String>,
     /// How many acts were tried, apart from starting and stopping.
@@ -40,6 +45,7 @@ impl Player {
             model: Model::new(),
             room_names,
             sent: BTreeMap::new(),
+            rooms_for_later: BTreeSet::new(),
             keys: BTreeMap::new(),
             attempts: 0,
             refused: Vec::new(),
@@ -93,7 +99,11 @@ impl Player {
             }
             Act::Add { room, person } => {
                 let who = self.name_of(*person);
-                return self.world.run(computer, &["invite", &self.room_names[room], &who]).is_success();
+                let is_added = self.world.run(computer, &["invite", &self.room_names[room], &who]).is_success();
+                if is_added {
+                    self.rooms_for_later.remove(room);
+                }
+                return is_added;
             }
             Act::ShutOut { room, person, fresh } => {
                 let who = self.name_of(*person);
@@ -217,6 +227,9 @@ impl Player {
             let name = joined.map_or_else(|| outcome.text("room"), |joined| joined["room"].as_str().unwrap().into());
             self.world.script.capture(&format!("room{room}"), "room", &name);
             self.room_names.insert(room, name);
+            if outcome.stderr.contains("your other devices get") {
+                self.rooms_for_later.insert(room);
+            }
         }
         outcome.is_success()
     }

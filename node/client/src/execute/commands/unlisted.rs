@@ -86,7 +86,12 @@ async fn finish_creating(
             .await;
     }
     if added.is_empty() {
-        // This also deposits, so that the user's other devices get the room.
+        // Only an invitation carries a room through the relay.
+        let has_other_devices = node.devices().await.is_ok_and(|devices| devices.len() > 1);
+        if has_other_devices {
+            let when = "when they are online together with this one, or when you add somebody";
+            run.notice(format!("your other devices get {shown} {when}")).await;
+        }
         run.policy().waiting.fetch_mail(&node).await;
         return Ok(());
     }
