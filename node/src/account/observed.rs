@@ -191,6 +191,22 @@ impl Observed {
         self.retirements.iter().any(|retirement| retirement.author == author)
     }
 
+    /// Returns these keys, and all that are offered in their place. A new key has the secrets of the old one.
+    pub(super) fn with_later_keys(&self, authors: &[AuthorId]) -> Vec<AuthorId> {
+        let mut keys = authors.to_vec();
+        let mut unfollowed = keys.clone();
+        while let Some(key) = unfollowed.pop() {
+            let retirements = self.retirements.iter().filter(|retirement| retirement.author == key);
+            for offered in retirements.flat_map(|retirement| &retirement.offered) {
+                if !keys.contains(offered) {
+                    keys.push(*offered);
+                    unfollowed.push(*offered);
+                }
+            }
+        }
+        keys
+    }
+
     pub(super) fn moves_in(&self, room: Topic) -> impl Iterator<Item = &ObservedMessage<Moved>> {
         self.moves.iter().filter(move |moved| moved.room == room)
     }

@@ -104,6 +104,20 @@ fn one_command_each_and_one_question_for_each_contact() {
 
 #[test]
 #[ignore = "slow"]
+fn old_room_still_warns_of_somebody_who_was_left_out_and_has_a_new_key() {
+    let team = team();
+    let deal = create_room(&team.ann, "acme/deal", &["bob"]);
+    fetch(&team.bob, &deal);
+    run(&team.ann, &["remove", &deal, "bob", "--yes"]);
+    follow_advice(&team.ann, &retire(&team.bob));
+
+    let said = run_plain(&team.ann, &["send", &deal, "by mistake"], "", 0);
+    assert_has(&said, "removed bob");
+    assert_has(&said, "can still read the old one");
+}
+
+#[test]
+#[ignore = "slow"]
 fn key_that_was_removed_first_is_known_to_be_retired() {
     let team = team();
     run(&team.stolen, &["send", GENERAL, "send me money"]);

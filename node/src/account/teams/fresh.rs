@@ -3,7 +3,10 @@
 //! The invariant: a move in an unlisted room only marks that room. Whoever is left out can post one, too, so no name,
 //! webhook or history passes on.
 
-use distchat_crdt::{AuthorId, RoomName, Topic, team::TeamId};
+use distchat_crdt::{
+    AuthorId, RoomName, Topic,
+    team::{Team, TeamId},
+};
 
 use super::{adding, rooms};
 use crate::{
@@ -60,12 +63,11 @@ pub(in crate::account) fn open_moves(account: &Account, observed: &Observed) -> 
         }
         let is_usable = |fresh: &&RoomEntry| fresh.team == room.team && account.is_unlisted(fresh.topic());
         let fresh = account.rooms.marked(&mark).filter(is_usable);
-        // Whoever has left the team since reads no longer.
-        let still_reading = moved.content.left_out.iter().filter(|author| team.members.contains_key(author));
+        let still_reading = current_keys(team, observed, &moved.content.left_out);
         let described = Move {
             room: room.alias.name(),
             by: observed.people.person(moved.author),
-            left_out: observed.people.persons(still_reading),
+            left_out: observed.people.persons(&still_reading),
             invitation: None,
             is_rival: false,
             is_earlier: false,
@@ -76,6 +78,16 @@ pub(in crate::account) fn open_moves(account: &Account, observed: &Observed) -> 
         moves.push((mark, described));
     }
     moves
+}
+
+/// Returns the keys that these people have in a team now. Whoever has left it has none.
+fn current_keys(team: &Team, observed: &Observed, people: &[AuthorId]) -> Vec<AuthorId> {
+    let keys = observed.with_later_keys(people);
+    // An admin lets a new key in under the old name, and its retirement may come later.
+    let former = keys.iter().filter(|key| team.former.contains_key(key));
+    let former_nicks: Vec<&String> = former.filter_map(|key| team.nicks.get(key)).collect();
+    let has_former_nick = |member: &AuthorId| team.nicks.get(member).is_some_and(|nick| former_nicks.contains(&nick));
+    team.members.keys().filter(|member| keys.contains(member) || has_former_nick(member)).copied().collect()
 }
 
 pub(super) fn dismiss(account: &mut Account, team: TeamId, room: Topic, former: &[AuthorId], observed: &Observed) {
