@@ -17,13 +17,14 @@ use super::{
     ranges,
     reader::{CopyOnDisk, blocks_at},
     relay::{MAX_AGE, age, search::whole_deposit},
-    wants::{FetchCause, FetchJob},
+    wants::{FetchCause, FetchJob, SEARCH_TIME},
 };
 use crate::{
     model::{
         error::RoomError,
         file::{FileDeposit, FileError, FileState, FileStatus, SharedFile},
     },
+    net::Search,
     room::{Room, Slot},
     store::{Selection, StoredFile},
     util::time::now_ms,
@@ -264,6 +265,9 @@ impl Files {
         }
         let Some(slot) = slot else { return Ok(Vec::new()) };
         let user = self.service.shared.signer.author();
+        // In a hall, whoever asks again then hears of further members.
+        let search = Search::MoreMembers(slot.access.lineage.topic);
+        self.service.shared.network.interests().search(search, SEARCH_TIME);
         Ok(self.service.ask_for_holders(&slot, &file, user).await)
     }
 

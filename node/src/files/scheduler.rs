@@ -21,6 +21,8 @@ use crate::{
 
 /// While files are wanted: how often the task checks whether a peer has come, or a pause is over.
 const TICK: Duration = Duration::from_millis(200);
+/// How long a file's sender gets to answer a call in a hall, before users are told that nobody has the file.
+const CALL_WAIT: Duration = Duration::from_secs(7);
 
 pub(super) async fn run(service: Arc<FileService>) {
     lock(&service.wants).reset();
@@ -42,7 +44,10 @@ pub(super) async fn run(service: Arc<FileService>) {
 
 async fn attempt(service: &Arc<FileService>, job: FetchJob) {
     let end = Box::pin(fetch::attempt(service, &job)).await;
-    if let Ok(AttemptEnd::NoHolder { done, .. }) = end {
+    let may_sender_come = service.shared.network.is_in_hall() && job.wanted_at.elapsed() < CALL_WAIT;
+    if let Ok(AttemptEnd::NoHolder { done, .. }) = end
+        && !may_sender_come
+    {
         service.report(&job, FileState::Waiting { done });
     }
     let Some(result) = lock(&service.wants).end_attempt(Instant::now(), &job, end) else { return };

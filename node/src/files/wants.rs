@@ -17,6 +17,7 @@ use crate::{
         file::{FileError, FileState, FileStatus, SharedFile},
         update::Update,
     },
+    net::Search,
     room::{RoomContext, Slot},
 };
 
@@ -31,6 +32,10 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(60);
 const MAX_FAULTY_ATTEMPTS: u32 = 4;
 /// How many attempts of an automatic fetch ask the relay. They cover five minutes, in which a deposit may be under way.
 const RELAY_ATTEMPTS: u32 = 12;
+/// For how long a search in a hall goes on unless it is repeated.
+pub(super) const SEARCH_TIME: Duration = Duration::from_secs(2);
+/// For how many files at a time a hall is searched.
+const MAX_SEARCHED: usize = 8;
 
 /// What an attempt works on.
 #[derive(Clone)]
@@ -40,6 +45,8 @@ pub(super) struct FetchJob {
     pub(super) file: SharedFile,
     /// When the file was shared or asked for. A later time is fetched first, and evicted last.
     pub(super) rank_ms: u64,
+    /// When the fetch began, or the user last asked for the file.
+    pub(super) wanted_at: Instant,
     /// Cancelled when the file is no longer wanted, or the room is left.
     pub(super) stop: CancellationToken,
     /// How many more attempts ask the relay. A new peer or link renews them.
@@ -49,7 +56,8 @@ pub(super) struct FetchJob {
 impl FetchJob {
     pub(super) fn new(slot: &Arc<Slot>, file: SharedFile, rank_ms: u64) -> Self {
         let id = CopyId { topic: slot.id.topic(), content: file.content() };
-        Self { id, slot: slot.clone(), file, rank_ms, stop: slot.stop.child_token(), relay_attempts: RELAY_ATTEMPTS }
+        let stop = slot.stop.child_token();
+        Self { id, slot: slot.clone(), file, rank_ms, wanted_at: Instant::now(), stop, relay_attempts: RELAY_ATTEMPTS }
     }
 
     pub(super) fn asks_relay(&self) -> bool {
@@ -84,6 +92,8 @@ struct Want {
     pause: Duration,
     /// How many attempts in a row have found only faulty holders.
     faulty_attempts: u32,
+    /// Whether an attempt has found no holder.
+    has_lacked_holder: bool,
 }
 
 /// A class of fetches with its own limit, so that large files do not hold up small ones, nor automatic fetches the user's.
@@ -145,6 +155,7 @@ impl Wants {
         if let Some(want) = self.wants.get_mut(&job.id).filter(|want| !want.job.stop.is_cancelled()) {
             if is_requested {
                 want.is_requested = true;
+                want.job.wanted_at = now;
                 want.job.relay_attempts = RELAY_ATTEMPTS;
                 want.job.rank_ms = want.job.rank_ms.max(job.rank_ms);
                 want.due = now;
@@ -157,10 +168,17 @@ impl Wants {
         }
         self.failures.remove(&job.id);
         let state = FileState::Queued;
-        self.wants.insert(
-            job.id,
-            Want { job, is_requested, state, is_running: false, due: now, pause: FIRST_PAUSE, faulty_attempts: 0 },
-        );
+        let want = Want {
+            job,
+            is_requested,
+            state,
+            is_running: false,
+            due: now,
+            pause: FIRST_PAUSE,
+            faulty_attempts: 0,
+            has_lacked_holder: false,
+        };
+        self.wants.insert(want.job.id, want);
         Ok(())
     }
 
@@ -188,6 +206,9 @@ impl Wants {
     pub(super) fn begin_due_attempts(&mut self, now: Instant, shared: &RoomContext) -> Vec<FetchJob> {
         self.wants.retain(|_, want| !want.job.stop.is_cancelled());
         self.retry_in_rooms_with_new_peers(now, shared);
+        if shared.network.is_in_hall() {
+            self.search_hall(shared);
+        }
 
         let mut running = BTreeMap::<Lane, usize>::new();
         for want in self.wants.values().filter(|want| want.is_running) {
@@ -210,6 +231,22 @@ impl Wants {
             }
         }
         jobs
+    }
+
+    /// Calls the senders of the files that the user has asked for and no peer has. If one does not come, others may have it.
+    fn search_hall(&self, shared: &RoomContext) {
+        let interests = shared.network.interests();
+        let is_unsupplied = |want: &&Want| want.has_lacked_holder && !matches!(want.state, FileState::Fetching { .. });
+        let mut unsupplied: Vec<&Want> =
+            self.wants.values().filter(|want| want.is_requested).filter(is_unsupplied).collect();
+        unsupplied.sort_by_key(|want| Reverse(want.job.rank_ms));
+        for want in unsupplied.into_iter().take(MAX_SEARCHED) {
+            let room = want.job.slot.access.lineage.topic;
+            interests.search(Search::Author(room, want.job.file.author), SEARCH_TIME);
+            if matches!(want.state, FileState::Waiting { .. }) {
+                interests.search(Search::MoreMembers(room), SEARCH_TIME);
+            }
+        }
     }
 
     /// Ends the pauses in each room that has gained a peer or its relay since the last call, because either may have the file.
@@ -255,6 +292,7 @@ impl Wants {
             Ok(AttemptEnd::NoHolder { fault, .. }) => {
                 want.faulty_attempts = if fault.is_some() { want.faulty_attempts + 1 } else { 0 };
                 want.is_running = false;
+                want.has_lacked_holder = true;
                 want.due = now + want.pause;
                 want.pause = LONGEST_PAUSE.min(2 * want.pause);
                 if want.faulty_attempts >= MAX_FAULTY_ATTEMPTS { fault.map(Err) } else { None }

@@ -70,6 +70,8 @@ pub(crate) use address::tcp;
 pub use counters::Counters;
 pub(crate) use discovery::address_book::AddressBook;
 pub use discovery::address_book::Remembered;
+pub(crate) use discovery::hall::{HallRules, Interest};
+pub(crate) use discovery::interests::{Interests, Search};
 pub(crate) use discovery::members::Present;
 pub use discovery::port::DEFAULT_PORT;
 pub(crate) use discovery::rundir::neighbours;
@@ -107,6 +109,8 @@ pub(crate) struct NetConfig {
     pub(crate) connect: Vec<Multiaddr>,
     /// Whether to find nodes on the LAN by mDNS.
     pub(crate) mdns: bool,
+    pub(crate) hall_rules: HallRules,
+    pub(crate) interests: Interests,
     /// The run directory, through which nodes on the same machine find each other.
     pub(crate) run_dir: Option<PathBuf>,
     /// Where peers' requests for files go.
@@ -297,6 +301,8 @@ pub(crate) struct Network {
     counting: Arc<LiveCounters>,
     entered: Entered,
     members: Members,
+    interests: Interests,
+    is_in_hall: watch::Receiver<bool>,
     gate: Option<Gate>,
     links: Option<relay::Links>,
     /// `None` in a node without a network.
@@ -373,9 +379,21 @@ impl Network {
         self.members.table().present(handle, crate::util::time::now_ms())
     }
 
-    /// The peers of that room that are connected to everybody. `None` if they are too few for a crowd.
+    /// The peers of that room that gossip is presumed to reach: those that are connected to everybody, and in a hall all,
+    /// because every frame is forwarded there. `None` if they are too few for a crowd.
     pub(crate) fn crowd(&self, handle: u32) -> Option<Arc<std::collections::BTreeSet<PeerId>>> {
-        self.members.table().crowd(handle)
+        let mut table = self.members.table();
+        if self.is_in_hall() { table.crowd_in_hall(handle) } else { table.crowd(handle) }
+    }
+
+    /// Whether the LAN has so many hosts that this node dials only a few.
+    pub(crate) fn is_in_hall(&self) -> bool {
+        *self.is_in_hall.borrow()
+    }
+
+    /// What decides whom this node dials in a hall.
+    pub(crate) fn interests(&self) -> &Interests {
+        &self.interests
     }
 
     /// Joins a room's topic. The inbox is told of every connected peer at once, unless the room is asleep. Returns the

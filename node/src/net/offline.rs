@@ -11,7 +11,7 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    AddressBook, ConnectError, NetCommand, Network, address::dialable_or_named, counters::LiveCounters,
+    AddressBook, ConnectError, Interests, NetCommand, Network, address::dialable_or_named, counters::LiveCounters,
     discovery::members::Members, entered::Entered, gossip::publish_queue,
 };
 
@@ -28,6 +28,7 @@ pub(crate) fn offline(book: AddressBook, shutdown: CancellationToken) -> (Networ
     // These never change.
     let (_, listeners) = watch::channel(Vec::new());
     let (_, peers) = watch::channel(Vec::new());
+    let (_, is_in_hall) = watch::channel(false);
     let counting = Arc::new(LiveCounters::default());
     let task_counters = counting.clone();
     let members = Members::new(me);
@@ -56,6 +57,8 @@ pub(crate) fn offline(book: AddressBook, shutdown: CancellationToken) -> (Networ
         counting,
         entered,
         members,
+        interests: Interests::default(),
+        is_in_hall,
         gate: None,
         links: None,
         switch: None,

@@ -300,6 +300,12 @@ impl Node {
         self.inner.shared.network.is_offline()
     }
 
+    /// Whether the node is in a *hall*: on a LAN with more than 64 hosts. It is then connected to only a few members of
+    /// each large room, so that [`Node::peers`] and [`Member::online`](crate::Member::online) cover only a part of those who are there.
+    pub fn is_in_hall(&self) -> bool {
+        self.inner.shared.network.is_in_hall()
+    }
+
     /// Makes the rooms report how their messages come, as [`Update::Trace`], until the result is dropped.
     pub fn trace(&self) -> Tracing {
         self.inner.shared.events.tracers.add()

@@ -50,7 +50,7 @@ use crate::{
         state::StoredState,
         update::{EventHub, Subscription, Update},
     },
-    net::{self, AddressBook, DEFAULT_PORT, Gate, NetConfig, NetEvent, presence::ReceivedSigns},
+    net::{self, AddressBook, DEFAULT_PORT, Gate, HallRules, Interests, NetConfig, NetEvent, presence::ReceivedSigns},
     room::{ChangedRooms, RoomContext, Wakes, presence},
     store::{self, PeriodStores, Store},
     util::{poller::Poller, saved::Saved, sorted_map::SortedMap, time::now_ms},
@@ -158,6 +158,8 @@ async fn assemble(builder: Builder) -> Result<Node, StartError> {
         book: book.clone(),
         connect: config.connect,
         mdns: config.mdns,
+        hall_rules: hall_rules_of_test().unwrap_or_default(),
+        interests: Interests::of(account.me()),
         run_dir,
         files: Some(file_requests),
         presence: Some(presence_signs),
@@ -473,4 +475,11 @@ async fn watch_disk(shared: Arc<RoomContext>, rooms: OpenRooms, poller: Poller, 
         () = disk::watch_for_replacement(&shared, &poller) => {}
         () = resume => {}
     }
+}
+
+/// Tests make a hall of a few hosts, with `DISTCHAT_TEST_HALL=HOSTS,DIALS`.
+fn hall_rules_of_test() -> Option<HallRules> {
+    let text = std::env::var("DISTCHAT_TEST_HALL").ok()?;
+    let (hosts, dials) = text.split_once(',')?;
+    Some(HallRules { max_office_hosts: hosts.parse().ok()?, dials_per_room: dials.parse().ok()? })
 }

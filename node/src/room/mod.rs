@@ -40,6 +40,7 @@ use crate::{
         error::RoomError,
         event::{FingerprintInfo, Member, Receipt, RoomInfo, RoomState, Statistics},
     },
+    net::Search,
     store::Store,
 };
 pub(crate) use access::Access;
@@ -233,6 +234,10 @@ impl Room {
             let receipt = self.receipt(key).await?;
             if receipt.on.len() >= others {
                 return Ok(receipt);
+            }
+            if receipt.of < others {
+                let search = Search::MoreMembers(self.slot.access.lineage.topic);
+                self.shared.network.interests().search(search, 2 * RECEIPT_POLL_INTERVAL);
             }
             // If no receipt arrives for a while, peers must be asked again, including those that have connected since.
             let _ = tokio::time::timeout(RECEIPT_POLL_INTERVAL, receipts.changed()).await;

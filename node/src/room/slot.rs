@@ -360,6 +360,11 @@ impl Slot {
         if let Ok(handle) = joined {
             self.handle.store(handle, Ordering::Relaxed);
         }
+        // A period has the members of its anchor.
+        if !self.access.is_thinned && self.access.period.is_none() {
+            let is_conversation = self.access.partner().is_some();
+            network.interests().add_room(&self.id, is_conversation);
+        }
     }
 
     /// What decides who may enter. `None` for a private room outside a team: its secret is enough.

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use distchat_client::execute::{Outcome, session};
 use distchat_client::features::devices::old_key;
 use distchat_client::features::files::paths;
-use distchat_client::features::{nearby, search};
+use distchat_client::features::{hall, nearby, search};
 use distchat_client::rpc::{Client, Problem};
 use distchat_node::{Key, Page, RoomError, RoomName, Thread, ThreadPage};
 
@@ -73,7 +73,8 @@ pub(super) async fn answer(node: Client, current: Option<RoomName>, request: IoR
         }
         IoRequest::Members(name) => {
             let members = node.room(&name)?.members(MAX_MEMBERS).await.ok()?;
-            EffectResult::Fetched(name, Fetched::Members(members))
+            let may_miss_some = hall::may_miss_members(&node, &name).await;
+            EffectResult::Fetched(name, Fetched::Members { members, may_miss_some })
         }
         IoRequest::Nearby(name) => {
             EffectResult::Fetched(name.clone(), Fetched::Nearby(nearby::rooms(&node, &name).await))

@@ -28,7 +28,10 @@ const MENTION_SCAN_MS: u64 = 10_000;
 /// Something that the node has told about a room.
 #[derive(Debug)]
 pub(super) enum Fetched {
-    Members(Vec<Member>),
+    Members {
+        members: Vec<Member>,
+        may_miss_some: bool,
+    },
     /// The rooms that peers are in, while the user is alone in this one.
     Nearby(Vec<(RoomName, usize)>),
     Relays(Vec<RoomRelay>),
@@ -56,6 +59,8 @@ pub(super) struct RoomView {
     pub(super) names: MemberNames,
     /// Whether the names have to be fetched again, because somebody came, left, or has another name.
     pub(super) names_stale: bool,
+    /// Whether more members may be online than `names` shows.
+    pub(super) may_miss_members: bool,
     pub(super) notes: Notes,
     pub(super) routes: Routes,
     /// The rooms that peers are in, while the user is alone in this one.
@@ -73,8 +78,9 @@ pub(super) struct RoomView {
     pub(super) unread_divider: Option<Key>,
     /// The last value of `unread_divider` that the user has seen.
     seen_divider: Option<Key>,
-    /// When the user last wrote a line in this chat, in milliseconds since 1970.
-    last_written_ms: Option<u64>,
+    /// The date of the last line that the user has written in this chat, and whether a newer one is on its way.
+    last_written: Option<Timestamp>,
+    awaits_written_line: bool,
     pub(super) unread: u64,
     pub(super) mentions: u64,
     /// Whether the user has seen lines that arrived late. To tell the node, the chat saves the same position again.
@@ -109,6 +115,7 @@ impl RoomView {
             transcript: Transcript::new(),
             names: MemberNames::default(),
             names_stale: true,
+            may_miss_members: false,
             notes: Notes::default(),
             routes: Routes::default(),
             nearby: Vec::new(),
@@ -119,7 +126,8 @@ impl RoomView {
             read: None,
             unread_divider: None,
             seen_divider: None,
-            last_written_ms: None,
+            last_written: None,
+            awaits_written_line: false,
             unread: 0,
             mentions: 0,
             has_seen_late: false,
@@ -267,11 +275,12 @@ impl RoomView {
     /// Takes an answer of the node. `now` is in milliseconds since 1970.
     pub(super) fn apply_fetched(&mut self, fetched: Fetched, is_offline: bool, now: u64) {
         match fetched {
-            Fetched::Members(members) => {
+            Fetched::Members { members, may_miss_some } => {
+                self.may_miss_members = may_miss_some;
                 let before = std::mem::replace(&mut self.names, MemberNames::new(members));
                 let is_first_list = before.members().is_empty();
-                // Offline, it is the user who has gone.
-                if !is_first_list && !is_offline {
+                // Offline, it is the user who has gone. In a crowd, a member may merely be out of sight.
+                if !is_first_list && !is_offline && !may_miss_some {
                     for note in Note::changes(&before, &self.names) {
                         self.note(note, now);
                     }
@@ -420,6 +429,9 @@ impl RoomView {
         self.transcript.arrived(line);
 
         if line.is_by_user() {
+            if std::mem::take(&mut self.awaits_written_line) {
+                self.last_written = Some(line.key.time);
+            }
             // A script of the same profile may have posted the line, so it must not mark unseen lines as read.
             if (is_looking || had_read_all) && line.delay.is_none() {
                 self.read = self.read.max(self.reading_end());
@@ -439,14 +451,14 @@ impl RoomView {
     /// Whether a line is unread, although newer ones have come before it.
     fn was_missed(&self, line: &Line) -> bool {
         // During a catch-up, the node gives a line no delay for being older than what the user writes meanwhile.
-        let lead_ms = self.last_written_ms.map_or(0, |written_ms| written_ms.saturating_sub(line.key.time.millis()));
+        let lead_ms = self.last_written.map_or(0, |written| written.millis().saturating_sub(line.key.time.millis()));
         let is_overtaken_by_user = Duration::from_millis(lead_ms) >= MIN_SHOWN_DELAY;
         (notable_delay(line).is_some() || is_overtaken_by_user) && !line.among_read
     }
 
-    /// Takes note that the user has written a line outside of threads. `now` is in milliseconds since 1970.
-    pub(super) fn user_writes(&mut self, now: u64) {
-        self.last_written_ms = Some(now);
+    /// Takes note that the user has written a line outside of threads.
+    pub(super) fn user_writes(&mut self) {
+        self.awaits_written_line = true;
         self.unread_divider = None;
         self.reading_pause = None;
         self.thread = None;

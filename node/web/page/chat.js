@@ -538,7 +538,7 @@ export class Chat {
   }
 
   /** @param {About} about */
-  #showAbout({ topic, topic_links: links = [], members, hint }) {
+  #showAbout({ topic, topic_links: links = [], members, may_miss_members: mayMissMembers = false, hint }) {
     showTopic(topic ?? "", links, this.reader());
     showHint(this.room, hint, this.command);
     this.typing.setMembers(members);
@@ -547,7 +547,7 @@ export class Chat {
     if (this.#firstName() !== firstNameBefore) this.#transcript?.reload();
     showMembers(this, members);
     showTakenName(this.state, this.#info(this.room), members);
-    showOnline(members.filter(({ author, online }) => online && author !== this.me).length);
+    showOnline(members.filter(({ author, online }) => online && author !== this.me).length, mayMissMembers);
   }
 
   /** @param {Push & {push: "counted"}} count */

@@ -82,7 +82,7 @@ export interface Operations {
   "undelivered-rooms": { takes: {}; returns: string[] };
 }
 
-export type About = { topic: string | null; topic_links?: string[]; members: Member[]; hint: Hint | null };
+export type About = { topic: string | null; topic_links?: string[]; members: Member[]; may_miss_members?: boolean; hint: Hint | null };
 export type Alert = { room: string | null; title: string; summary: string; summary_parts: Notice; text: string[]; text_parts: Notice[]; choices: Choice[]; answers: [string, string][]; is_new: boolean };
 export type Block = { kind: BlockKind; quoted: boolean; label: string; depth: number; spans: Span[] };
 export type BlockKind = "text" | "code" | "bullet" | "number";

@@ -2,6 +2,7 @@
 
 use distchat_client::base::markup::{self, SpanStyle};
 use distchat_client::execute::profile;
+use distchat_client::features::hall;
 use distchat_client::model::view::inbox::count_unread;
 use distchat_client::rpc::{Client, Problem, operations};
 use distchat_node::{AuthorId, Key, NotifyLevel, RoomName, Standing, StateChange, Trust};
@@ -22,6 +23,9 @@ pub(super) struct About {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     topic_links: Vec<String>,
     members: Vec<Member>,
+    /// Whether more members may be online than the list shows.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    may_miss_members: bool,
     hint: Option<Hint>,
 }
 
@@ -124,7 +128,8 @@ pub(super) async fn about(web: &Web, user: &User, name: &RoomName) -> Result<Abo
     let members = room.members(MAX_MEMBERS).await?.into_iter().map(shown).collect();
     let topic = room.topic().await?.map(|topic| escaped(&topic.text));
     let topic_links = topic.as_deref().map(links_in).unwrap_or_default();
-    Ok(About { topic, topic_links, members, hint })
+    let may_miss_members = hall::may_miss_members(&web.node, name).await;
+    Ok(About { topic, topic_links, members, may_miss_members, hint })
 }
 
 fn links_in(text: &str) -> Vec<String> {

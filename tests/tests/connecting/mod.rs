@@ -10,6 +10,7 @@ mod discovery;
 mod doctor;
 #[cfg(unix)]
 mod faults;
+mod hall;
 #[cfg(target_os = "linux")]
 mod homes;
 #[cfg(unix)]

@@ -4,6 +4,7 @@ pub mod backup;
 pub mod catch_up;
 pub mod devices;
 pub mod files;
+pub mod hall;
 pub mod handover;
 pub mod homes;
 pub mod hooks;

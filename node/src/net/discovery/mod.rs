@@ -2,6 +2,8 @@
 
 pub(super) mod address_book;
 pub(super) mod dial;
+pub(super) mod hall;
+pub(super) mod interests;
 pub(super) mod mdns;
 pub(super) mod members;
 pub(super) mod multicast;

@@ -225,6 +225,10 @@ impl Gossip {
         self.forwarding.set_bridges(bridges);
     }
 
+    pub(in crate::net) fn set_in_hall(&mut self, is_in_hall: bool) {
+        self.forwarding.is_in_hall = is_in_hall;
+    }
+
     /// Sets the authors of the connected peers.
     pub(in crate::net) fn set_connected_authors(&mut self, authors: BTreeSet<AuthorId>) {
         self.author_limits.set_connected(authors);

@@ -2,6 +2,7 @@
 //!
 //! An author sends each frame to all its peers. On one LAN these are everybody, so forwarding only adds a second path. That
 //! is worth its cost for a person's words, but not for bulk data: a node that misses such a frame gets it by anti-entropy.
+//! In a hall, forwarding is the only path to most members.
 
 use std::{
     collections::BTreeSet,
@@ -21,6 +22,7 @@ pub(super) struct Forwarding {
     /// The peers that may be the only connection to another network. They get every accepted frame.
     bridges: BTreeSet<PeerId>,
     deferred: Deferred,
+    pub(super) is_in_hall: bool,
 }
 
 impl Forwarding {
@@ -34,7 +36,8 @@ impl Forwarding {
         crowd: Option<&BTreeSet<PeerId>>,
     ) {
         // With a bridge, there may be nodes that the author has not reached.
-        let is_second_path = verdict == Verdict::Accept && ticket.is_from_author && self.bridges.is_empty();
+        let author_reaches_all = self.bridges.is_empty() && !self.is_in_hall;
+        let is_second_path = verdict == Verdict::Accept && ticket.is_from_author && author_reaches_all;
         if is_second_path && ticket.bytes > BULK_BYTES {
             gossipsub.report_message_validation_result(&ticket.id, &ticket.from, MessageAcceptance::Ignore);
             return;

@@ -20,12 +20,10 @@ use libp2p::{
 };
 
 use super::admission::{Admission, Denied, Evicted};
-use crate::net::{counters::LiveCounters, entered::Entered};
+use crate::net::{counters::LiveCounters, discovery::dial::MAX_FOUND_DIALLED, entered::Entered};
 use crate::util::sorted_map::SortedMap;
 
-/// How many connections a node opens to peers that discovery has found. With those that others open, 200 nodes form a full mesh.
-pub(crate) const MAX_FOUND_DIALLED: usize = 128;
-/// How many connections a node may open itself: those, and a few more for addresses that the user gave.
+/// How many connections a node may open itself: to found peers, and a few more for addresses that the user gave.
 const MAX_DIALLED: usize = MAX_FOUND_DIALLED + 16;
 /// How many connections there may be with one peer, whichever side opened them.
 const MAX_PER_PEER: usize = 4;

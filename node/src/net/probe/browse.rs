@@ -1,6 +1,6 @@
 //! Looks for nodes in every way that a node does, but announces nothing.
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use libp2p::{Multiaddr, PeerId};
 use tokio::{
@@ -10,7 +10,10 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 
 use crate::{
-    net::discovery::mdns::{self, MdnsContext},
+    net::{
+        HallRules,
+        discovery::mdns::{self, MdnsContext},
+    },
     util::poller::Poller,
 };
 
@@ -26,6 +29,7 @@ pub async fn browse(time: Duration) -> Vec<(PeerId, Multiaddr)> {
     // Discovery ends when these senders are dropped.
     let (_listening, listeners) = watch::channel(Vec::new());
     let (_connected, peers) = watch::channel(Vec::new());
+    let (_marking, marks) = watch::channel(BTreeSet::new());
     let (found, mut batches) = mpsc::channel(MAX_FOUND);
     let (events, _) = mpsc::channel(1);
     let shutdown = CancellationToken::new();
@@ -36,13 +40,17 @@ pub async fn browse(time: Duration) -> Vec<(PeerId, Multiaddr)> {
         peers,
         found,
         subnets: watch::Sender::default(),
+        max_office_hosts: HallRules::default().max_office_hosts,
+        is_in_hall: watch::Sender::default(),
+        marks,
         events,
         counting: Arc::default(),
         shutdown: shutdown.clone(),
     });
     let collecting = async {
         while let Some(batch) = batches.recv().await {
-            all.extend(batch.into_iter().take(MAX_FOUND - all.len()));
+            let found = batch.into_iter().map(|announcement| (announcement.peer, announcement.address));
+            all.extend(found.take(MAX_FOUND - all.len()));
         }
     };
     futures::join!(discovery, async {

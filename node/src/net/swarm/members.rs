@@ -1,8 +1,9 @@
 //! Exchanges member records with peers, and dials the members that they name. A record says who is in a room, and at which
 //! addresses. A *relayed* one was passed on by a peer for another member.
 
-use std::{sync::Arc, time::Instant};
+use std::time::Instant;
 
+use distchat_crdt::RoomId;
 use libp2p::{
     PeerId,
     request_response::{Event, Message},
@@ -12,9 +13,10 @@ use tracing::debug;
 use super::NetworkTask;
 use crate::{
     net::{
-        address::is_routable,
+        address::{ip, is_routable},
         discovery::{
             dial::AnnouncedBy,
+            hall::Interest,
             members::wire::{Accepted, Record, Update, Updates},
         },
     },
@@ -72,7 +74,12 @@ impl NetworkTask {
         {
             connected.record_addresses.clone_from(&record.addresses);
         }
-        self.dial_members(&applied.relayed);
+        let room = self.supervised.members().room_id(handle);
+        if let Some(room) = room {
+            for record in &applied.relayed {
+                self.dial_member(room, record);
+            }
+        }
         true
     }
 
@@ -80,17 +87,27 @@ impl NetworkTask {
     pub(super) fn refresh_members(&mut self) {
         let mut table = self.supervised.members();
         table.renew_expiring(now_ms());
-        let unreached: Vec<_> = table.relayed().filter(|record| !self.peers.contains(&record.peer)).cloned().collect();
+        let relayed: Vec<_> = table.relayed().map(|(room, record)| (room, record.clone())).collect();
         drop(table);
-        self.dial_members(&unreached);
+        for (room, record) in relayed {
+            self.dial_member(room, &record);
+        }
     }
 
-    fn dial_members(&mut self, records: &[Arc<Record>]) {
+    /// In a hall, a member on the same LAN only becomes one of those among whom the dialler chooses.
+    fn dial_member(&mut self, room: RoomId, record: &Record) {
+        if record.expires_ms <= now_ms() || self.peers.contains(&record.peer) {
+            return;
+        }
         let now = Instant::now();
-        let now_ms = now_ms();
-        for record in records.iter().filter(|record| record.expires_ms > now_ms && !self.peers.contains(&record.peer)) {
-            for address in record.addresses.iter().filter(|address| is_routable(address)) {
+        let routable = record.addresses.iter().filter(|address| is_routable(address));
+        let is_in_same_hall =
+            self.dialer.is_in_hall() && routable.clone().any(|address| self.is_nearby(&record.peer, address));
+        for address in routable {
+            if !is_in_same_hall {
                 self.dialer.note_announced(now, AnnouncedBy::Member, record.peer, address);
+            } else if ip(address).is_some_and(|ip| self.supervised.subnets.borrow().hold(ip)) {
+                self.dialer.note_hall_member(now, &Interest(room.0), record.peer, address);
             }
         }
     }

@@ -7,6 +7,7 @@ mod dialling;
 mod events;
 mod gate;
 mod gossip;
+mod hall;
 pub(super) mod listeners;
 mod members;
 mod other_versions;
@@ -39,11 +40,7 @@ use super::{
     Guard, Inbox, JudgedFrame, NetCommand, NetEvent,
     counters::LiveCounters,
     deadline::sleep_until_some,
-    discovery::{
-        dial::{AnnouncedBy, Dialer},
-        mdns::Announcement,
-        rundir::RunDirEvent,
-    },
+    discovery::{dial::Dialer, interests::InterestList, mdns::Announcement, rundir::RunDirEvent},
     gossip::publish_queue::Publications,
     switch::Mode,
     sync::routing::Rooms,
@@ -71,6 +68,8 @@ struct NetworkTask {
     dialer: Dialer,
     /// The dials in progress.
     dials: Dials,
+    /// Empty outside of a hall.
+    interests: InterestList,
     sync: SyncRequests,
     services: Services,
     bans: Bans,
@@ -134,6 +133,7 @@ impl NetworkTask {
         let mut wake = ticker(WAKE_INTERVAL);
         let mut member_updates = ticker(MEMBER_UPDATES);
         let is_online = self.mode == Mode::Online;
+        let interests = self.supervised.config.interests.clone();
         loop {
             let wanted_mode = *inputs.wanted_mode.borrow_and_update();
             if wanted_mode != self.mode {
@@ -141,11 +141,13 @@ impl NetworkTask {
                 return Ended::ToSwitch(wanted_mode);
             }
             if is_online {
+                self.follow_hall();
                 self.dial_due();
                 self.report_reached();
             }
             let has_member_updates = self.supervised.members().is_busy();
             let dial_at = self.dialer.deadline(Instant::now());
+            let review_at = self.dialer.hall_deadline();
             let paused_until = self.publishing_paused_until();
             let pace = self.pace();
             let hellos_at = self.sync.hellos_deadline();
@@ -180,13 +182,11 @@ impl NetworkTask {
                 Some(resolved) = self.dials.resolving.next() => self.on_resolved(resolved),
                 due = self.relays.due(), if is_online => self.on_relays_due(due),
                 Some(event) = inputs.run_dir_events.recv() => self.on_run_dir(event),
-                Some(found) = inputs.found.recv() => {
-                    for (peer, address) in found {
-                        self.dialer.note_announced(Instant::now(), AnnouncedBy::Network, peer, &address);
-                    }
-                }
+                Some(found) = inputs.found.recv(), if is_online => self.on_heard(&found),
+                () = interests.changed(), if self.dialer.is_in_hall() => self.follow_interests(),
                 // The next turn of the loop dials.
                 () = sleep_until_some(dial_at), if is_online => {}
+                () = sleep_until_some(review_at), if is_online => {}
                 () = upkeep.due(pace) => self.do_upkeep(&mut upkeep),
             }
         }
@@ -259,6 +259,7 @@ impl NetworkTask {
         self.supervised.members().close(handle);
         if let Some(topic) = self.rooms.leave(handle) {
             self.swarm.behaviour_mut().chat.gossip.unsubscribe(&topic);
+            self.supervised.config.interests.remove_room(&topic);
             if let Some(gate) = self.supervised.gate() {
                 gate.close(&topic);
             }

@@ -28,7 +28,7 @@ use super::{
 use crate::net::{
     NetConfig, NetError, NetEvent, Network,
     counters::LiveCounters,
-    discovery::{dial::Dialer, mdns, members::Members, port, resolver::resolve, rundir},
+    discovery::{dial::Dialer, interests::InterestList, mdns, members::Members, port, resolver::resolve, rundir},
     entered::Entered,
     gossip::publish_queue,
     relay::RelayIds,
@@ -117,6 +117,9 @@ pub(crate) async fn start(
             peers: peers.clone(),
             found: found_sender,
             subnets: supervised.subnets.clone(),
+            max_office_hosts: supervised.config.hall_rules.max_office_hosts,
+            is_in_hall: supervised.is_in_hall.clone(),
+            marks: supervised.marks.subscribe(),
             events: supervised.out.events.clone(),
             counting: Arc::clone(&counting),
             shutdown: shutdown.clone(),
@@ -135,6 +138,8 @@ pub(crate) async fn start(
         shutdown,
     };
     let links = Some(supervised.links.clone());
+    let interests = supervised.config.interests.clone();
+    let is_in_hall = supervised.is_in_hall.subscribe();
     let switch = Some(switch);
     let running = supervision::supervise(supervised, task, inputs, actual_mode);
     // One handle covers the swarm and discovery. So whoever awaits it knows that the run directory is clean and nothing
@@ -142,8 +147,22 @@ pub(crate) async fn start(
     let handle = tokio::spawn(async move {
         futures::future::join(running, join_all(discovery)).await;
     });
-    let network =
-        Network { me, commands, judged, publisher, listeners, peers, counting, entered, members, gate, links, switch };
+    let network = Network {
+        me,
+        commands,
+        judged,
+        publisher,
+        listeners,
+        peers,
+        counting,
+        entered,
+        members,
+        interests,
+        is_in_hall,
+        gate,
+        links,
+        switch,
+    };
     Ok((network, handle))
 }
 
@@ -187,8 +206,9 @@ pub(super) fn silent_task(supervised: &Arc<Supervised>, mode: Mode) -> Result<Bo
         swarm: Swarm::new(transport, behaviour, me, settings),
         rooms: Rooms::new(entered.clone(), supervised.config.has_reception),
         peers: Peers::default(),
-        dialer: Dialer::new(me, rand::random()),
+        dialer: Dialer::new(me, supervised.config.hall_rules.dials_per_room, rand::random()),
         dials: Dials::default(),
+        interests: InterestList::default(),
         sync: SyncRequests::new(),
         services: Services::default(),
         bans: Bans::default(),

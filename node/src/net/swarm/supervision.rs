@@ -2,7 +2,7 @@
 //! offline. Holders of a [`crate::net::Network`] only notice that all peers were gone.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::{Duration, Instant},
 };
@@ -20,7 +20,7 @@ use crate::{
         discovery::{
             address_book::AddressBook,
             dial::{MAX_WANTED, Reason},
-            mdns::Subnets,
+            mdns::{Mark, Subnets},
             members::{MemberTable, Members},
             port,
         },
@@ -47,6 +47,9 @@ pub(super) struct Supervised {
     pub(super) entered: Entered,
     members: Members,
     pub(super) subnets: watch::Sender<Subnets>,
+    /// mDNS sets the first, and announces the second.
+    pub(super) is_in_hall: watch::Sender<bool>,
+    pub(super) marks: watch::Sender<BTreeSet<Mark>>,
     pub(super) links: Links,
     state: Mutex<MutableState>,
 }
@@ -85,6 +88,8 @@ impl Supervised {
             entered,
             members,
             subnets: watch::Sender::default(),
+            is_in_hall: watch::Sender::default(),
+            marks: watch::Sender::default(),
             links: Links::default(),
             state,
         }

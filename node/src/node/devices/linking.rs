@@ -19,7 +19,7 @@ use crate::{
     },
     model::{devices::DeviceError, error::RoomError},
     net::{
-        Network,
+        Interest, Interests, Network, Search,
         devices::{Grant, LinkOutcome, Request, Response},
     },
     node::{
@@ -32,6 +32,8 @@ use crate::{
     util::{durable, time::now_ms},
 };
 
+/// No code works for longer than this.
+const MAX_SEARCH: Duration = Duration::from_secs(600);
 /// How often the other device is asked for its user's answer, and how often new peers are looked for.
 const POLL: Duration = Duration::from_millis(50);
 /// The pause before a peer that did not know the code is asked again.
@@ -135,6 +137,7 @@ async fn fetch_grant(
     name: &str,
     asking: impl FnOnce(&str),
 ) -> Result<Box<Grant>, DeviceError> {
+    search_hall(network.interests(), code, patience.min(MAX_SEARCH));
     let old_device =
         tokio::time::timeout(patience, find_offering_peer(network, code)).await.map_err(|_| DeviceError::NotFound)?;
     let mut asking = Some(asking);
@@ -155,6 +158,14 @@ async fn fetch_grant(
         tokio::time::sleep(POLL).await;
     }
     Err(DeviceError::Gone)
+}
+
+/// Makes the two sides of a link dial each other in a hall, for this long.
+pub(super) fn search_hall(interests: &Interests, code: &LinkCode, time: Duration) {
+    // No peer has an empty id, so this proof is never sent.
+    if let Some(secret) = code.proof(Side::New, &[], &[]) {
+        interests.search(Search::Device(Interest(secret.0)), time);
+    }
 }
 
 /// Returns the peer that knows the code.

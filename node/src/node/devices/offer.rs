@@ -14,7 +14,7 @@ use distchat_crdt::{
 };
 use libp2p::PeerId;
 
-use super::list::DeviceList;
+use super::{linking::search_hall, list::DeviceList};
 use crate::{
     account::devices::{DeviceInput, short_name},
     model::{
@@ -23,7 +23,7 @@ use crate::{
         private::PrivateError,
     },
     net::{
-        Network,
+        Interests, Network,
         devices::{Grant, LinkOutcome, MAX_GRANTED_ROOMS, Response},
     },
     node::{
@@ -37,6 +37,7 @@ use crate::{
 #[derive(Debug)]
 struct Offer {
     code: LinkCode,
+    interests: Interests,
     /// The age is measured by two clocks: the monotonic one stops while the computer sleeps, and the wall clock can be
     /// set back.
     made_at: Instant,
@@ -62,6 +63,12 @@ impl Offer {
         if matches!(self.state, LinkState::Open | LinkState::Asking { .. }) {
             self.state = LinkState::Expired;
         }
+    }
+}
+
+impl Drop for Offer {
+    fn drop(&mut self) {
+        search_hall(&self.interests, &self.code, Duration::ZERO);
     }
 }
 
@@ -153,8 +160,11 @@ impl Offers {
         if self.is_in_memory {
             return Err(DeviceError::InMemory);
         }
+        let code = LinkCode::new(rand::random());
+        search_hall(self.network.interests(), &code, LinkOffer::LIFETIME);
         let offer = Arc::new(Mutex::new(Offer {
-            code: LinkCode::new(rand::random()),
+            code,
+            interests: self.network.interests().clone(),
             made_at: Instant::now(),
             made_ms: now_ms(),
             asker: None,

@@ -156,7 +156,22 @@ impl Review {
         self.place_arrivals(homes, gate.take_arrivals(), &candidates).await;
         let has_unresolved_candidates = self.judge_all(homes, &candidates).await?;
         self.report_held(homes).await?;
+        if homes.network.is_in_hall() {
+            self.close_rooms_in_hall(homes);
+        }
         Ok(has_unresolved_candidates || !self.unplaced.is_empty())
+    }
+
+    /// Keeps the public rooms that hold back strangers on this network from being announced and dialled for.
+    fn close_rooms_in_hall(&self, homes: &HomeNetworks) {
+        let mut closed = BTreeSet::new();
+        let networks = self.survey.networks().unwrap_or_default();
+        for slot in homes.open_rooms.slots().iter().filter(|slot| slot.name.is_public()) {
+            if self.rules.is_closed_on(homes, slot.id.topic(), &networks) {
+                closed.insert(slot.id.topic());
+            }
+        }
+        homes.network.interests().set_closed(closed);
     }
 
     /// Brings the survey up to date, and notes the arrivals whose network can be identified.

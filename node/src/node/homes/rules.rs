@@ -61,6 +61,13 @@ impl Rules {
         homes.guard() == HomeGuard::On || self.enforced.contains(topic)
     }
 
+    /// Whether a room holds back strangers on all of these networks. One without a home may be about to get its first.
+    pub(super) fn is_closed_on(&self, homes: &HomeNetworks, topic: Topic, networks: &BTreeSet<NetworkId>) -> bool {
+        let is_settled = homes.room(&topic).stage == Stage::Settled && !self.awaits_lan(&topic);
+        let is_away = !networks.is_empty() && !networks.iter().any(|network| homes.is_home(topic, network));
+        self.is_enforced(homes, &topic) && is_settled && is_away
+    }
+
     /// Whether the room's first peer has just come from beyond the router, so that peers on the LAN still count as
     /// first, too.
     fn awaits_lan(&self, topic: &Topic) -> bool {

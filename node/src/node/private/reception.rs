@@ -72,6 +72,10 @@ impl Reception {
     }
 
     pub(super) fn start(self: &Arc<Self>, services: &Services) {
+        let own_room = self.account.keys().and_then(|keys| keys.notes());
+        if let Some(room) = own_room {
+            self.network.interests().set_own_room(RoomId::of(room.expose()));
+        }
         if self.account.has_conversations() || self.network.home_gate().is_some() {
             services.supervise("reception of direct messages", self, Self::run);
         }

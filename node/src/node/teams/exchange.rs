@@ -116,11 +116,13 @@ impl Exchange {
         // If this task has crashed before, the greetings that it had begun will never finish.
         self.links.clear();
         let mut last_account = self.account.read();
+        self.show_teams_in_hall(&last_account);
         loop {
             let sessions = clearances.connected_since();
             let account = self.account.read();
             let previous_account = std::mem::replace(&mut last_account, account.clone());
             if !Arc::ptr_eq(&previous_account, &account) {
+                self.show_teams_in_hall(&account);
                 self.admit_to_reinstated_rooms(&previous_account, &account).await;
             }
             // A peer has a session as soon as it is connected, and is ready once the network lists it.
@@ -162,6 +164,10 @@ impl Exchange {
                 admitting.push(self.admit(*session, confirmed));
             }
         }
+    }
+
+    fn show_teams_in_hall(&self, account: &Account) {
+        self.network.interests().set_teams(account.teams.iter().map(TeamRecord::id).collect());
     }
 
     /// Lets the peers that are inside their teams into the rooms that are no longer lapsed.

@@ -170,6 +170,7 @@ fn relay_state(room: &RoomView) -> Option<RelayState> {
 fn online(room: &RoomView) -> String {
     match room.names.members().iter().filter(|member| member.online).count() {
         _ if room.names.members().is_empty() => "online".to_owned(),
+        count if room.may_miss_members => format!("at least {count} online"),
         0 | 1 => "only you online".to_owned(),
         count => format!("{count} online"),
     }

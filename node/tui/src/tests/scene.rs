@@ -347,7 +347,8 @@ impl Scene {
                 self.change_state(mark);
             }
             Effect::Request(IoRequest::Members(room)) => {
-                self.app.done(EffectResult::Fetched(room, Fetched::Members(self.members.clone())))
+                let fetched = Fetched::Members { members: self.members.clone(), may_miss_some: false };
+                self.app.done(EffectResult::Fetched(room, fetched))
             }
             Effect::Request(IoRequest::TopicAndFuture { room, .. }) => {
                 self.app.done(EffectResult::Fetched(room, Fetched::TopicAndFuture(None, Vec::new())))

@@ -23,6 +23,8 @@ const TROUBLE = {
 let shown;
 /** @type {number | null} How many other people are online in that room, once they are counted. */
 let online = null;
+/** Whether there may be more of them. */
+let isAtLeast = false;
 
 /** @type {(count: number, noun: string) => string} */
 const counted = (count, noun) => `${count} ${noun}${count === 1 ? "" : "s"}`;
@@ -48,6 +50,12 @@ function audience({ name, kind }) {
   return team ? `Everybody in ${team}` : AUDIENCE[kind];
 }
 
+/** @type {(count: number) => string} */
+function describeOnline(count) {
+  if (count === 0) return "nobody else online";
+  return `${isAtLeast ? "at least " : ""}${counted(count, "other")} online`;
+}
+
 /** @type {(room: Room) => string} */
 function describe(room) {
   const { name, lifetime } = room;
@@ -57,7 +65,7 @@ function describe(room) {
     isConnected() ? TROUBLE[room.state] : "Not connected",
     audience(room),
     lifetime && `${what} disappear after ${counted(parseInt(lifetime), UNITS[lifetime.slice(-1)] ?? "")}`,
-    isConnected() && online !== null && `${online ? counted(online, "other") : "nobody else"} online`,
+    isConnected() && online !== null && describeOnline(online),
     isConnected() && progress(room),
   ];
   return parts.filter(Boolean).join(" · ");
@@ -66,9 +74,11 @@ function describe(room) {
 /**
  * This counts people, as the list of members does. The number of peers would miss guests, and count the user's other devices.
  * @param {number | null} count
+ * @param {boolean} [mayMissSome]
  */
-export function showOnline(count) {
+export function showOnline(count, mayMissSome = false) {
   online = count;
+  isAtLeast = mayMissSome;
   byId("room-state").textContent = byId("room-state").title = shown ? describe(shown) : "";
 }
 

@@ -12,11 +12,14 @@ pub(super) fn run(bytes: &[u8]) {
         Some(Packet::Asks(id)) => assert_eq!(wire::parse(&wire::question(id), "name"), Some(Packet::Asks(id))),
         Some(Packet::Announces(announced)) => {
             assert!(!announced.is_empty() && announced.len() <= wire::MAX_ADDRESSES);
-            for (peer, address) in announced {
+            for announcement in announced {
+                let addresses = std::slice::from_ref(&announcement.address);
+                let marks = announcement.marks.as_deref();
+                assert!(marks.is_none_or(|marks| marks.len() <= wire::MAX_MARKS));
                 // An address that contains a peer id, or is too long for one text record, cannot be dialled.
-                let Some(packet) = wire::answer("name", peer, std::slice::from_ref(&address), false) else { continue };
+                let Some(packet) = wire::answer("name", announcement.peer, addresses, marks, false) else { continue };
                 if let Some(Packet::Announces(again)) = wire::parse(&packet, "name") {
-                    assert_eq!(again, [(peer, address)]);
+                    assert_eq!(again, [announcement]);
                 }
             }
         }

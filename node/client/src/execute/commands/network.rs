@@ -11,7 +11,7 @@ use super::run::Run;
 use crate::execute::profile;
 use crate::execute::waiting::POLL_INTERVAL;
 use crate::features::nearby::MAX_SEEN_ROOMS;
-use crate::features::{catch_up, homes};
+use crate::features::{catch_up, hall, homes};
 use crate::model::question::alert;
 use crate::model::report::Report;
 use crate::rpc::{Client, Problem};
@@ -31,6 +31,9 @@ pub(super) async fn peers(run: &mut Run, rooms: Option<Vec<RoomName>>) -> Result
     let far = node.far_peers().await.unwrap_or_default();
     let nicks = names_of(&node, &peers).await;
     run.tell(Report::Peers { peers, nicks, listen: node.listeners(), far }).await;
+    if hall::is_inside(&node).await {
+        run.notice(hall::SOME_PEERS.to_owned()).await;
+    }
     Ok(())
 }
 

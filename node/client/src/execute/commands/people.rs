@@ -5,6 +5,7 @@ use distchat_node::{AuthorId, Config, StateChange};
 use super::run::Run;
 use crate::execute::profile;
 use crate::features::devices::report::DeviceReport;
+use crate::features::hall;
 use crate::features::{devices, private};
 use crate::model::policy::{Asking, Stdin};
 use crate::model::question;
@@ -19,6 +20,9 @@ pub(super) async fn members(run: &mut Run) -> Result<(), Problem> {
     let members = room.members(MAX_LISTED_MEMBERS).await?;
     let authors: Vec<AuthorId> = members.iter().map(|member| member.author).collect();
     run.tell(Report::Members { room: room.name().clone(), members }).await;
+    if hall::may_miss_members(&run.node(), room.name()).await {
+        run.notice(hall::SOME_MEMBERS.to_owned()).await;
+    }
     // A guest must not learn of the host's teams, and a former colleague cannot read their team's rooms.
     if run.context.guest.is_none() && room.name().team().is_none() {
         run.warn_of_former_colleagues(&authors).await;

@@ -7,6 +7,7 @@ use distchat_node::{RoomName, RoomRef, StateChange};
 use super::run::Run;
 use super::{closed, unlisted};
 use crate::base::room_kind::RoomKind;
+use crate::features::hall;
 use crate::features::homes::new_room;
 use crate::features::nearby::MAX_SEEN_ROOMS;
 use crate::features::private::{self, roll, secret};
@@ -220,6 +221,9 @@ pub(super) async fn list_all(run: &mut Run) -> Result<(), Problem> {
         row.private_title = row.room.as_ref().and_then(|room| titles.remove(room));
     }
     run.tell(Report::Catalogue { rooms: rows }).await;
+    if hall::is_inside(&node).await {
+        run.notice(hall::SOME_PEERS.to_owned()).await;
+    }
     Ok(())
 }
 

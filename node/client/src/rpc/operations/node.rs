@@ -83,6 +83,11 @@ operations! {
         Ok(step)
     }
 
+    #[operation("in-hall", Read)]
+    fn is_in_hall(&self) -> bool {
+        Ok(self.node.is_in_hall())
+    }
+
     #[operation("counters", Read)]
     fn counters(&self) -> Counters {
         Ok(self.node.counters())

@@ -152,6 +152,23 @@ impl FoundPeers {
         self.unsure.retain(|_, dialled| dialled != peer);
     }
 
+    /// Forgets a peer that a hall no longer wants dialled, unless it runs on this machine, or a dial is in progress.
+    pub(super) fn release(&mut self, peer: &PeerId) {
+        if self.peers.get(peer).is_some_and(FoundPeer::can_be_released) {
+            self.peers.remove(peer);
+        }
+    }
+
+    /// Does that for all peers that are not connected.
+    pub(super) fn release_all(&mut self, connected: &BTreeSet<PeerId>) {
+        self.peers.retain(|peer, found| connected.contains(peer) || !found.can_be_released());
+    }
+
+    /// Whether a peer has further addresses to try before its next pause.
+    pub(super) fn has_untried_address(&self, peer: &PeerId) -> bool {
+        self.peers.get(peer).is_some_and(|found| found.tried > 0)
+    }
+
     /// Notes an announcement of a peer. A new address ends the peer's pause.
     pub(super) fn note_announced(
         &mut self,
@@ -212,6 +229,13 @@ impl FoundPeers {
     pub(super) fn note_start_order(&mut self, now: Instant, peer: &PeerId, is_older: bool) {
         if let Some(found) = self.peers.get_mut(peer) {
             found.next = if is_older { now } else { found.next.max(now + NEWCOMER_DELAY) };
+        }
+    }
+
+    /// Dials a peer without leaving it the time to dial first.
+    pub(super) fn hurry(&mut self, now: Instant, peer: &PeerId) {
+        if let Some(found) = self.peers.get_mut(peer) {
+            found.next = now;
         }
     }
 
@@ -418,6 +442,10 @@ impl FoundPeers {
 impl FoundPeer {
     fn is_idle(&self, peer: &PeerId, connected: &BTreeSet<PeerId>) -> bool {
         !self.dialing && !connected.contains(peer)
+    }
+
+    fn can_be_released(&self) -> bool {
+        !self.dialing && self.addresses.iter().all(|known| known.source != AnnouncedBy::Machine)
     }
 
     /// The host of the best address, unless that address comes from this machine's run directory.

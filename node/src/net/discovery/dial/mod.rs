@@ -15,10 +15,15 @@
 //! A node dials a limited number of found peers. At that limit it keeps its connections, and now and then trades one for a
 //! peer that waits, so that a large network does not stay divided.
 //!
+//! In a [`hall`], the peers of the LAN go into a [`directory`] instead, and only a [`choice`] of them become found peers.
+//!
 //! Every dial tries one address. Trying several at once would be faster if some of them are dead. But each one that succeeds
 //! is a connection that the other side must process, and all but one would be closed again at once.
 
+mod choice;
+mod directory;
 mod found;
+mod hall;
 mod penalty;
 mod wanted;
 
@@ -30,8 +35,11 @@ use std::{
 use libp2p::{Multiaddr, PeerId};
 use rand::{RngExt, SeedableRng, rngs::StdRng, seq::IteratorRandom};
 
-use self::{found::FoundPeers, wanted::WantedPeers};
-use crate::net::limits::connections::MAX_FOUND_DIALLED;
+use self::{choice::Connections, directory::Listing, found::FoundPeers, hall::Hall, wanted::WantedPeers};
+use super::{
+    hall::{Interest, Role},
+    mdns::Announcement,
+};
 use crate::net::{
     address::{Dialable, dialable, dialable_or_named},
     error::ConnectError,
@@ -40,6 +48,8 @@ use crate::util::sorted_map::SortedMap;
 
 pub(crate) use wanted::{MAX_WANTED, Reason};
 
+/// How many connections a node opens to found peers.
+pub(crate) const MAX_FOUND_DIALLED: usize = 128;
 /// How many dials may be in progress.
 const MAX_IN_FLIGHT: usize = 24;
 /// How often a node that has dialled as many found peers as it may trades one connection for another.
@@ -94,6 +104,7 @@ pub(crate) struct Dialer {
     me: PeerId,
     found: FoundPeers,
     wanted: WantedPeers,
+    hall: Hall,
     connected: BTreeSet<PeerId>,
     /// The found peers that this node has dialled, and when it next trades one of them.
     dialled: BTreeSet<PeerId>,
@@ -115,11 +126,12 @@ enum CachedDeadline {
 }
 
 impl Dialer {
-    pub(crate) fn new(me: PeerId, seed: u64) -> Self {
+    pub(crate) fn new(me: PeerId, dials_per_room: usize, seed: u64) -> Self {
         Self {
             me,
             found: FoundPeers::new(me),
             wanted: WantedPeers::default(),
+            hall: Hall::new(me, dials_per_room),
             connected: BTreeSet::new(),
             dialled: BTreeSet::new(),
             rotate_at: None,
@@ -182,11 +194,86 @@ impl Dialer {
     /// Handles the announcement that this peer is at this address.
     pub(crate) fn note_announced(&mut self, now: Instant, source: AnnouncedBy, peer: PeerId, address: &Multiaddr) {
         let Some(Dialable { address, .. }) = dialable(address) else { return };
-        if peer == self.me || self.refused.get(&peer).is_some_and(|until| *until > now) {
+        if !self.may_dial(now, &peer) {
             return;
         }
         self.cached_deadline = CachedDeadline::Outdated;
         self.found.note_announced(now, source, peer, address, &self.connected, &mut self.random);
+    }
+
+    fn may_dial(&self, now: Instant, peer: &PeerId) -> bool {
+        *peer != self.me && self.refused.get(peer).is_none_or(|until| *until <= now)
+    }
+
+    /// Handles a result of mDNS.
+    pub(crate) fn note_heard(&mut self, now: Instant, announcement: &Announcement) {
+        let Announcement { peer, address, .. } = announcement;
+        if dialable(address).is_none() || !self.may_dial(now, peer) {
+            return;
+        }
+        self.hall.note_announced(now, announcement, &self.connected);
+        if !self.is_in_hall() {
+            self.note_announced(now, AnnouncedBy::Network, *peer, address);
+        }
+    }
+
+    /// Handles the member record of a peer on this LAN, in a hall.
+    pub(crate) fn note_hall_member(&mut self, now: Instant, room: &Interest, peer: PeerId, address: &Multiaddr) {
+        if dialable(address).is_some() && self.may_dial(now, &peer) {
+            self.hall.note_member(now, room, (peer, address), &self.connected);
+        }
+    }
+
+    pub(crate) fn is_in_hall(&self) -> bool {
+        self.hall.is_entered()
+    }
+
+    /// Stops dialling all peers of the LAN. Members on other networks must be announced again.
+    pub(crate) fn enter_hall(&mut self, now: Instant) {
+        self.hall.enter(now);
+        self.found.release_all(&self.connected);
+        self.cached_deadline = CachedDeadline::Outdated;
+    }
+
+    /// From now on, whoever is heard is dialled. The directory's peers are not, because the node may be on another network.
+    pub(crate) fn leave_hall(&mut self) {
+        self.hall.leave();
+    }
+
+    pub(crate) fn set_interests(&mut self, now: Instant, roles: &SortedMap<Interest, Role>) {
+        self.hall.set_interests(now, roles);
+    }
+
+    /// When [`Self::review_hall`] is due. `None` outside of a hall.
+    pub(crate) fn hall_deadline(&self) -> Option<Instant> {
+        self.hall.review_at()
+    }
+
+    /// Chooses whom to dial in a hall. Returns whether this node should announce itself, because a newcomer cannot be dialled.
+    pub(crate) fn review_hall(&mut self, now: Instant, has_entered: &dyn Fn(&Interest, &PeerId) -> bool) -> bool {
+        let connections = Connections { all: &self.connected, dialled: &self.dialled, has_entered };
+        for peer in self.hall.end_trials(now, &connections) {
+            self.found.release(&peer);
+        }
+        for peer in self.hall.choose(now, &connections, &mut self.random) {
+            let Some(listing) = self.hall.directory.get(&peer) else { continue };
+            let Listing { source, has_parted, .. } = *listing;
+            for address in listing.addresses.clone() {
+                self.note_announced(now, source, peer, &address);
+            }
+            if !has_parted {
+                self.found.hurry(now, &peer);
+            }
+        }
+        self.cached_deadline = CachedDeadline::Outdated;
+        self.hall.take_wants_announcement()
+    }
+
+    /// Leaves it to the hall whether a peer of the LAN is dialled again.
+    fn release_to_hall(&mut self, peer: &PeerId) {
+        if self.is_in_hall() && self.hall.directory.get(peer).is_some() {
+            self.found.release(peer);
+        }
     }
 
     /// Notes that the run directory has been read. Returns true for the first listing, whose nodes have started before
@@ -206,7 +293,8 @@ impl Dialer {
 
     /// Whether the peer was announced by the network or this machine. A member record alone does not count.
     pub(crate) fn has_found(&self, peer: &PeerId) -> bool {
-        self.found.is_announced_nearby(peer)
+        let listing = self.hall.directory.get(peer).filter(|_| self.is_in_hall());
+        self.found.is_announced_nearby(peer) || listing.is_some_and(|listing| listing.source == AnnouncedBy::Network)
     }
 
     /// Stops dialling a peer until the given time, because it speaks another protocol or has misbehaved.
@@ -239,6 +327,8 @@ impl Dialer {
         self.dialled.remove(&peer);
         self.cached_deadline = CachedDeadline::Outdated;
         self.found.disconnected(now, &peer, &mut self.random);
+        self.hall.note_disconnected(now, &peer);
+        self.release_to_hall(&peer);
         self.wanted.disconnected(now, &peer, &mut self.random);
     }
 
@@ -254,6 +344,7 @@ impl Dialer {
             Target::Found(expected) => {
                 self.dialled.insert(peer);
                 self.found.reached(expected, &bare);
+                self.hall.note_reached(expected);
             }
             Target::Wanted(wanted) => self.wanted.reached(wanted, peer),
         }
@@ -267,6 +358,10 @@ impl Dialer {
         match target {
             Target::Found(peer) => {
                 self.found.on_failure(now, peer, address, failure, &mut self.random);
+                if !self.found.has_untried_address(peer) {
+                    self.hall.note_failure(now, peer);
+                    self.release_to_hall(peer);
+                }
                 false
             }
             Target::Wanted(wanted) => self.wanted.on_failure(now, wanted, failure, &mut self.random),
@@ -307,6 +402,7 @@ impl Dialer {
     pub(crate) fn forget_expired(&mut self, now: Instant) {
         self.cached_deadline = CachedDeadline::Outdated;
         self.found.forget_expired(now, &self.connected);
+        self.hall.forget_expired(now, &self.connected);
     }
 }
 

@@ -14,7 +14,7 @@ fn addr(text: &str) -> Multiaddr {
 fn setup() -> (Dialer, Instant, PeerId, PeerId) {
     let mut ids: Vec<PeerId> = (0..3).map(|_| PeerId::random()).collect();
     ids.sort();
-    (Dialer::new(ids[1], 7), Instant::now(), ids[2], ids[0])
+    (Dialer::new(ids[1], 6, 7), Instant::now(), ids[2], ids[0])
 }
 
 /// Makes all dials that are due now and fails them. Returns how many there were.
@@ -486,7 +486,7 @@ fn crowd_spreads_its_dials_to_a_newcomer() {
     let (dialer, now, newcomer, _) = setup();
     let crowd: Vec<PeerId> = (0..200).map(|_| PeerId::random()).collect();
     let delay = |seed| {
-        let mut dialer = Dialer::new(dialer.me, seed);
+        let mut dialer = Dialer::new(dialer.me, 6, seed);
         for peer in &crowd {
             dialer.connected(now, *peer, &addr(SOMEWHERE));
         }

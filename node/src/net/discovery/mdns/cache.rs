@@ -8,15 +8,17 @@
 use std::{
     collections::VecDeque,
     net::IpAddr,
+    sync::Arc,
     time::{Duration, Instant},
 };
 
-use libp2p::{Multiaddr, PeerId, multiaddr::Protocol};
+use libp2p::{Multiaddr, multiaddr::Protocol};
 
+use super::wire::{Announcement, Mark};
 use crate::util::sorted_map::SortedMap;
 use crate::util::token_bucket::{Rate, TokenBucket};
 
-/// How many hosts are remembered. This is more than there can be connections.
+/// How many hosts are remembered. What a forgotten one repeats is merely reported again.
 const MAX_HOSTS: usize = 256;
 /// How many addresses of a host are remembered: enough for a dozen nodes on it, each with TCP and QUIC.
 const MAX_ADDRESSES: usize = 32;
@@ -52,6 +54,7 @@ struct Host {
 struct CachedRecord {
     /// An address that ends in the peer's id, which takes half the memory of the two apart.
     record: Multiaddr,
+    marks: Option<Arc<[Mark]>>,
     /// `None` while it waits to be reported.
     reported_at: Option<Instant>,
 }
@@ -88,7 +91,8 @@ impl AnnouncementCache {
     }
 
     /// Records that a host, which was [admitted](Self::admit), announces this peer at this address.
-    pub(super) fn insert(&mut self, now: Instant, from: IpAddr, peer: PeerId, address: Multiaddr) {
+    pub(super) fn insert(&mut self, now: Instant, from: IpAddr, announcement: Announcement) {
+        let Announcement { peer, address, marks } = announcement;
         let Some(host) = self.hosts.get_mut(&from) else { return };
         // A host is in `turns` exactly while it has news.
         let has_turn = host.has_news();
@@ -98,7 +102,8 @@ impl AnnouncementCache {
             Some(at) => host.known.remove(at),
             None => None,
         };
-        let mut known = previous.unwrap_or(CachedRecord { record, reported_at: None });
+        let repeated = previous.filter(|known| known.marks == marks);
+        let mut known = repeated.unwrap_or(CachedRecord { record, marks, reported_at: None });
         if known.reported_at.is_some_and(|at| now.saturating_duration_since(at) >= REPORT_AGAIN) {
             known.reported_at = None;
         }
@@ -112,7 +117,7 @@ impl AnnouncementCache {
     }
 
     /// Returns the next result to report, if one is due.
-    pub(super) fn next(&mut self, now: Instant) -> Option<(PeerId, Multiaddr)> {
+    pub(super) fn next(&mut self, now: Instant) -> Option<Announcement> {
         let turn = *self.turns.front()?;
         if !self.reports.take(now) {
             return None;
@@ -122,11 +127,12 @@ impl AnnouncementCache {
         let known = host.known.iter_mut().find(|known| known.is_unreported())?;
         known.reported_at = Some(now);
         let mut address = known.record.clone();
+        let marks = known.marks.clone();
         if host.has_news() {
             self.turns.push_back(turn);
         }
         let Some(Protocol::P2p(peer)) = address.pop() else { return None };
-        Some((peer, address))
+        Some(Announcement { peer, address, marks })
     }
 
     /// When [`Self::next`] may have a result.
@@ -188,22 +194,23 @@ mod tests {
         IpAddr::from((0x0a00_0000 + n as u32).to_be_bytes())
     }
 
-    fn record(n: usize, port: usize) -> (PeerId, Multiaddr) {
-        (PeerId::random(), format!("/ip4/{}/tcp/{port}", ip(n)).parse().unwrap())
+    fn record(n: usize, port: usize) -> Announcement {
+        let address = format!("/ip4/{}/tcp/{port}", ip(n)).parse().unwrap();
+        Announcement { peer: libp2p::PeerId::random(), address, marks: None }
     }
 
-    fn all(cache: &mut AnnouncementCache, now: Instant) -> Vec<(PeerId, Multiaddr)> {
+    fn all(cache: &mut AnnouncementCache, now: Instant) -> Vec<Announcement> {
         std::iter::from_fn(|| cache.next(now)).collect()
     }
 
     #[test]
     fn repeated_announcement_is_passed_on_periodically() {
         let start = Instant::now();
-        let (peer, address) = record(1, 1);
+        let announcement = record(1, 1);
         let mut cache = AnnouncementCache::new(start);
         let mut tell = |now| {
             assert!(cache.admit(now, ip(1)));
-            cache.insert(now, ip(1), peer, address.clone());
+            cache.insert(now, ip(1), announcement.clone());
             all(&mut cache, now).len()
         };
         assert_eq!(
@@ -219,16 +226,15 @@ mod tests {
         for n in 0..100 {
             assert!(cache.admit(now, ip(n)));
             for port in 1..100 {
-                let (peer, address) = record(n, port);
-                cache.insert(now, ip(n), peer, address);
+                cache.insert(now, ip(n), record(n, port));
             }
         }
-        let (honest, address) = record(200, 1);
+        let honest = record(200, 1);
         assert!(cache.admit(now, ip(200)));
-        cache.insert(now, ip(200), honest, address.clone());
+        cache.insert(now, ip(200), honest.clone());
         let reported = all(&mut cache, now);
         assert_eq!(reported.len(), REPORT_RATE.burst as usize);
-        assert!(reported[..101].contains(&(honest, address)));
+        assert!(reported[..101].contains(&honest));
         assert_eq!(all(&mut cache, now + Duration::from_secs(1)).len(), REPORT_RATE.per_second as usize);
     }
 
@@ -242,8 +248,7 @@ mod tests {
             if cache.admit(now, ip(n)) {
                 admitted += 1;
                 for port in 1..100 {
-                    let (peer, address) = record(n, port);
-                    cache.insert(now, ip(n), peer, address);
+                    cache.insert(now, ip(n), record(n, port));
                 }
             }
             cache.next(now);

@@ -14,9 +14,11 @@ use rand::{RngExt, SeedableRng, distr::Alphanumeric, rngs::StdRng};
 
 use super::{
     cache::AnnouncementCache,
+    census::Census,
     link::Link,
     schedule::{DuePacket, SendSchedule},
-    wire::{self, Packet},
+    turns::MarkTurns,
+    wire::{self, Announcement, Mark, Packet},
 };
 use crate::net::address::{ip, tcp};
 use crate::util::sorted_map::SortedMap;
@@ -29,8 +31,7 @@ const NAME_LEN: usize = 32;
 pub(super) enum Output {
     /// Send this packet to all hosts of this link.
     Send(Link, Vec<u8>),
-    /// Report that this peer is said to be at this address.
-    Found(PeerId, Multiaddr),
+    Found(Announcement),
 }
 
 /// The state of a node's mDNS.
@@ -42,6 +43,8 @@ pub(super) struct Core {
     listening: Vec<Multiaddr>,
     connected: BTreeSet<PeerId>,
     cache: AnnouncementCache,
+    census: Census,
+    marks: BTreeSet<Mark>,
     random: StdRng,
 }
 
@@ -53,6 +56,7 @@ struct LinkState {
     delays: StdRng,
     /// The addresses at which this node can be reached on the link.
     own: Vec<Multiaddr>,
+    marks: MarkTurns,
     /// The id of the last question, by which the node recognises its own questions.
     question_id: u16,
     /// Whether the next answer names the service, because somebody has asked which services there are.
@@ -60,7 +64,7 @@ struct LinkState {
 }
 
 impl Core {
-    pub(super) fn new(now: Instant, me: PeerId, seed: u64) -> Self {
+    pub(super) fn new(now: Instant, me: PeerId, max_office_hosts: usize, seed: u64) -> Self {
         let mut random = StdRng::seed_from_u64(seed);
         let name =
             (&mut random).sample_iter(Alphanumeric).take(NAME_LEN).map(|byte| char::from(byte).to_ascii_lowercase());
@@ -71,6 +75,8 @@ impl Core {
             listening: Vec::new(),
             connected: BTreeSet::new(),
             cache: AnnouncementCache::new(now),
+            census: Census::new(now, max_office_hosts),
+            marks: BTreeSet::new(),
             random,
         }
     }
@@ -84,8 +90,11 @@ impl Core {
                 let mut delays = StdRng::seed_from_u64(seed);
                 let own = own_addresses(&self.listening, link);
                 let schedule = SendSchedule::new(now, &mut delays);
-                self.links
-                    .insert(link.clone(), LinkState { schedule, delays, own, question_id: 0, names_service: false });
+                let mut marks = MarkTurns::default();
+                marks.set(&self.marks);
+                let state = LinkState { schedule, delays, own, marks, question_id: 0, names_service: false };
+                self.links.insert(link.clone(), state);
+                self.census.note_arrival(now);
             }
         }
     }
@@ -102,6 +111,27 @@ impl Core {
         }
     }
 
+    pub(super) fn is_in_hall(&self) -> bool {
+        self.census.hall_size().is_some()
+    }
+
+    /// Sets the marks for a hall, and announces them even if they are the same as before.
+    pub(super) fn set_marks(&mut self, now: Instant, marks: BTreeSet<Mark>) {
+        let is_in_hall = self.is_in_hall();
+        for state in self.links.values_mut() {
+            state.marks.set(&marks);
+            if is_in_hall {
+                state.schedule.announce_marks(now, &mut state.delays);
+            }
+        }
+        self.marks = marks;
+    }
+
+    /// The number of nodes by which the schedules are paced.
+    fn crowd(&self) -> usize {
+        self.connected.len().max(self.census.hall_size().unwrap_or(0))
+    }
+
     /// Sets the connected peers. When the node has just lost its last one, discovery begins anew.
     pub(super) fn set_connected(&mut self, now: Instant, peers: BTreeSet<PeerId>) {
         if peers.is_empty() && !self.connected.is_empty() {
@@ -112,6 +142,11 @@ impl Core {
 
     /// Begins discovery anew on all links, and reports known peers again when they are heard again.
     pub(super) fn begin(&mut self, now: Instant) {
+        self.census.begin(now);
+        self.ask_anew(now);
+    }
+
+    fn ask_anew(&mut self, now: Instant) {
         self.cache.forget_reported();
         let seed = self.random.random();
         for link in self.links.values_mut() {
@@ -122,6 +157,8 @@ impl Core {
 
     /// Handles a packet from a host on a link. Returns false if the packet was ignored because there were too many.
     pub(super) fn on_packet(&mut self, now: Instant, link: &Link, from: IpAddr, packet: &[u8]) -> bool {
+        let peers = self.crowd();
+        let is_in_hall = self.is_in_hall();
         let Some(state) = self.links.get_mut(link) else { return true };
         if !wire::is_about_nodes(packet, &self.name) {
             return true;
@@ -129,7 +166,6 @@ impl Core {
         if !self.cache.admit(now, from) {
             return false;
         }
-        let peers = self.connected.len();
         match wire::parse(packet, &self.name) {
             // This node hears its own question, too.
             Some(Packet::Asks(id)) if from == link.address && id == state.question_id => {}
@@ -140,8 +176,11 @@ impl Core {
             }
             Some(Packet::Resolves) => state.schedule.announce(now, &mut state.delays),
             Some(Packet::Announces(announced)) => {
-                let is_from_peer = announced.iter().any(|(peer, _)| self.connected.contains(peer));
+                let is_from_peer = announced.iter().any(|announcement| self.connected.contains(&announcement.peer));
                 state.schedule.on_answer(is_from_peer);
+                if is_in_hall && announced.iter().any(|announcement| announcement.marks.is_some()) {
+                    state.schedule.on_marked_answer(from);
+                }
                 self.on_announcement(now, link, from, announced);
             }
             None => {}
@@ -150,23 +189,28 @@ impl Core {
     }
 
     /// Caches those of the announced addresses about which the sender is believed.
-    fn on_announcement(&mut self, now: Instant, link: &Link, from: IpAddr, announced: Vec<(PeerId, Multiaddr)>) {
+    fn on_announcement(&mut self, now: Instant, link: &Link, from: IpAddr, announced: Vec<Announcement>) {
         // Two hosts that both have IPv4 meet over that, so that they do not connect twice.
-        let has_ipv4 = announced.iter().any(|(_, address)| ip(address).is_some_and(|ip| ip.is_ipv4()));
+        let has_ipv4 = announced.iter().any(|announcement| ip(&announcement.address).is_some_and(|ip| ip.is_ipv4()));
         let prefers_ipv4 = from.is_ipv6() && has_ipv4 && link.announced.iter().any(IpAddr::is_ipv4);
         if prefers_ipv4 || from.is_loopback() {
             return;
         }
 
         // A peer that is announced at the sender's own address runs there, so the sender is not its reflector.
-        let peers_on_sender: BTreeSet<PeerId> =
-            announced.iter().filter(|(_, address)| ip(address) == Some(from)).map(|(peer, _)| *peer).collect();
+        let on_sender = announced.iter().filter(|announcement| ip(&announcement.address) == Some(from));
+        let peers_on_sender: BTreeSet<PeerId> = on_sender.map(|announcement| announcement.peer).collect();
         let may_reflect = from.is_ipv4() && link.holds(from);
-        for (peer, address) in announced {
-            let Some(host) = ip(&address) else { continue };
+        for announcement in announced {
+            let peer = announcement.peer;
+            let Some(host) = ip(&announcement.address) else { continue };
             let is_reflected = || may_reflect && !peers_on_sender.contains(&peer) && self.is_behind_router(host);
             if peer != self.me && (host == from || is_reflected()) {
-                self.cache.insert(now, from, peer, address);
+                self.census.count(now, host, peer);
+                if announcement.marks.is_some() {
+                    self.census.note_witness(now, from);
+                }
+                self.cache.insert(now, from, announcement);
             }
         }
     }
@@ -178,8 +222,16 @@ impl Core {
 
     /// Returns the next thing to do now, if any.
     pub(super) fn next(&mut self, now: Instant) -> Option<Output> {
+        let was_in_hall = self.is_in_hall();
+        self.census.forget_expired(now);
+        let is_in_hall = self.is_in_hall();
+        if was_in_hall && !is_in_hall {
+            // From now on all are to know each other, and the next announcements may be far off.
+            self.ask_anew(now);
+        }
+        let peers = self.crowd();
         for (link, state) in &mut self.links {
-            while let Some(outgoing) = state.schedule.next(now, self.connected.len(), &mut state.delays) {
+            while let Some(outgoing) = state.schedule.next(now, peers, &mut state.delays) {
                 // Packets are due regularly, so the cache needs no timer of its own.
                 self.cache.forget_expired(now);
                 let packet = match outgoing {
@@ -188,7 +240,9 @@ impl Core {
                         Some(wire::question(state.question_id))
                     }
                     DuePacket::Answer => {
-                        wire::answer(&self.name, self.me, &state.own, std::mem::take(&mut state.names_service))
+                        let marks = is_in_hall.then(|| state.take_marks(now));
+                        let names_service = std::mem::take(&mut state.names_service);
+                        wire::answer(&self.name, self.me, &state.own, marks.as_deref(), names_service)
                     }
                 };
                 if let Some(packet) = packet {
@@ -196,12 +250,24 @@ impl Core {
                 }
             }
         }
-        self.cache.next(now).map(|(peer, address)| Output::Found(peer, address))
+        self.cache.next(now).map(Output::Found)
     }
 
     /// When [`Self::next`] may have something to do, if nothing else happens before.
     pub(super) fn deadline(&self, now: Instant) -> Option<Instant> {
-        self.links.values().map(|link| link.schedule.deadline()).chain(self.cache.deadline(now)).min()
+        let packets = self.links.values().map(|link| link.schedule.deadline());
+        packets.chain(self.cache.deadline(now)).chain(self.census.deadline()).min()
+    }
+}
+
+impl LinkState {
+    /// Returns the marks for an answer that is sent now, and schedules the next if more are owed.
+    fn take_marks(&mut self, now: Instant) -> Vec<Mark> {
+        let marks = self.marks.take();
+        if self.marks.owes_announcement() {
+            self.schedule.announce_marks(now, &mut self.delays);
+        }
+        marks
     }
 }
 

@@ -25,12 +25,12 @@ fn link(ip: Ipv4Addr) -> Link {
 }
 
 fn answer(name: &str, peer: PeerId, addresses: &[Multiaddr]) -> Vec<u8> {
-    wire::answer(name, peer, addresses, false).unwrap()
+    wire::answer(name, peer, addresses, None, false).unwrap()
 }
 
 /// A node with one link.
 fn node(now: Instant, ip: Ipv4Addr, seed: u64) -> Core {
-    let mut node = Core::new(now, PeerId::random(), seed);
+    let mut node = Core::new(now, PeerId::random(), 64, seed);
     node.set_listening(now, vec![tcp(Ipv4Addr::LOCALHOST, 4001), tcp(ip, 4001)]);
     node.set_links(now, &[link(ip)]);
     node
@@ -63,7 +63,7 @@ fn talk(start: Instant, ms: std::ops::Range<u64>, nodes: &mut [Host]) -> Vec<Sig
         for n in 0..nodes.len() {
             while let Some(output) = nodes[n].core.next(now) {
                 match output {
-                    Output::Found(_, address) => found.push(Sighting { ms, by: n, address }),
+                    Output::Found(Announcement { address, .. }) => found.push(Sighting { ms, by: n, address }),
                     Output::Send(from, packet) => {
                         assert_eq!(from, link(nodes[n].ip));
                         // The sender receives its own packet, too.
@@ -132,7 +132,10 @@ fn packet_cannot_point_to_another_host_of_the_subnet() {
     assert!(ann.on_packet(now, &link(BOB), victim.into(), &packet));
     assert!(ann.on_packet(now, &link(ANN), BOB.into(), &answer("ann", ann.me, &[tcp(BOB, 2)])));
     let found: Vec<_> = std::iter::from_fn(|| ann.next(now)).collect();
-    assert!(matches!(&found[..], [Output::Found(_, address)] if *address == tcp(BOB, 1)), "{found:?}");
+    assert!(
+        matches!(&found[..], [Output::Found(Announcement { address, .. })] if *address == tcp(BOB, 1)),
+        "{found:?}"
+    );
 }
 
 #[test]
@@ -142,7 +145,8 @@ fn reflector_is_believed_only_about_private_addresses_of_other_subnets() {
         let mut ann = node(now, ANN, 1);
         let addresses: Vec<_> = hosts.iter().map(|host| tcp(host.parse().unwrap(), 7650)).collect();
         assert!(ann.on_packet(now, &link(ANN), from.into(), &answer("far", PeerId::random(), &addresses)));
-        std::iter::from_fn(|| ann.next(now)).any(|output| matches!(output, Output::Found(_, at) if at == addresses[0]))
+        std::iter::from_fn(|| ann.next(now))
+            .any(|output| matches!(output, Output::Found(found) if found.address == addresses[0]))
     };
     for host in ["10.0.1.5", "172.16.0.5", "192.168.7.5"] {
         assert!(is_believed(BOB, &[host]), "{host}");
@@ -173,7 +177,7 @@ fn a_crowd_of_forged_hosts_hides_nobody() {
             assert!(ann.on_packet(now, &link(ANN), BOB.into(), &packet));
         }
         while let Some(output) = ann.next(now) {
-            if matches!(output, Output::Found(_, address) if address == honest) {
+            if matches!(output, Output::Found(Announcement { address, .. }) if address == honest) {
                 when.get_or_insert(ms - 3000);
             }
         }
@@ -185,7 +189,7 @@ fn a_crowd_of_forged_hosts_hides_nobody() {
 fn quiet_links_send_at_the_same_moments() {
     let start = Instant::now();
     let links = [link(ANN), Link { medium: Medium::Broadcast, ..link(ANN) }];
-    let mut ann = Core::new(start, PeerId::random(), 1);
+    let mut ann = Core::new(start, PeerId::random(), 64, 1);
     ann.set_listening(start, vec![tcp(ANN, 4001)]);
     ann.set_links(start, &links);
     let mut now = start;

@@ -3,6 +3,7 @@
 //! A [`Link`] is here an address of a network interface, with one way to send from it. It is *served* while it has a socket.
 
 use std::{
+    collections::BTreeSet,
     future::poll_fn,
     io,
     net::SocketAddr,
@@ -26,7 +27,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::debug;
 
 use super::{
-    Announcement,
+    Announcement, Mark,
     core::{Core, Output},
     failures::SendFailures,
     link::{Link, Subnets, links},
@@ -58,6 +59,10 @@ pub(crate) struct MdnsContext {
     pub(crate) peers: watch::Receiver<Vec<(PeerId, Multiaddr)>>,
     pub(crate) found: mpsc::Sender<Vec<Announcement>>,
     pub(crate) subnets: watch::Sender<Subnets>,
+    pub(crate) max_office_hosts: usize,
+    pub(crate) is_in_hall: watch::Sender<bool>,
+    /// Whatever is sent here is announced, even if it is the same as before.
+    pub(crate) marks: watch::Receiver<BTreeSet<Mark>>,
     pub(crate) events: mpsc::Sender<NetEvent>,
     pub(crate) counting: Arc<LiveCounters>,
     pub(crate) shutdown: CancellationToken,
@@ -66,6 +71,7 @@ pub(crate) struct MdnsContext {
 /// Runs mDNS until cancelled. After a panic, it is restarted.
 pub(crate) async fn run(context: MdnsContext) {
     let has_ended_normally = restart::supervise("mDNS", || Driver::new(context.clone()).run()).await;
+    context.is_in_hall.send_replace(false);
     if !has_ended_normally {
         context.warn("mDNS crashed too often");
     }
@@ -114,7 +120,7 @@ struct Endpoint {
 impl Driver {
     fn new(context: MdnsContext) -> Self {
         Self {
-            core: Core::new(Instant::now(), context.me, rand::random()),
+            core: Core::new(Instant::now(), context.me, context.max_office_hosts, rand::random()),
             context,
             endpoints: Vec::new(),
             turn: 0,
@@ -131,6 +137,7 @@ impl Driver {
         let shutdown = self.context.shutdown.clone();
         let mut buffer = vec![0; MAX_PACKET];
         self.note_peers();
+        self.note_marks();
         self.refresh_links(SocketRepair::Nothing).await;
         loop {
             let deadline = self.core.deadline(Instant::now());
@@ -149,6 +156,10 @@ impl Driver {
                     Ok(()) => self.note_peers(),
                     Err(_) => return,
                 },
+                changed = self.context.marks.changed() => match changed {
+                    Ok(()) => self.note_marks(),
+                    Err(_) => return,
+                },
                 (at, received) = receive(&self.endpoints, &mut self.turn, &mut buffer) => {
                     self.on_received(at, received, &mut buffer);
                 }
@@ -161,6 +172,11 @@ impl Driver {
     fn note_peers(&mut self) {
         let peers = self.context.peers.borrow_and_update().iter().map(|(peer, _)| *peer).collect();
         self.core.set_connected(Instant::now(), peers);
+    }
+
+    fn note_marks(&mut self) {
+        let marks = self.context.marks.borrow_and_update().clone();
+        self.core.set_marks(Instant::now(), marks);
     }
 
     /// Waits until the interfaces differ from the known ones, or a repair is due. The checks run on the poller's thread,
@@ -284,8 +300,13 @@ impl Driver {
         while let Some(output) = self.core.next(now) {
             match output {
                 Output::Send(link, packet) => self.send(&link, &packet),
-                Output::Found(peer, address) => found.push((peer, address)),
+                Output::Found(announcement) => found.push(announcement),
             }
+        }
+        // This comes first, because it decides which of the results are dialled.
+        let is_in_hall = self.core.is_in_hall();
+        if *self.context.is_in_hall.borrow() != is_in_hall {
+            self.context.is_in_hall.send_replace(is_in_hall);
         }
         if found.is_empty() {
             return;

@@ -14,10 +14,13 @@
 //! Here a *link* is one address of a network interface, with one way to send from it. It has nothing to do with relays. A
 //! *reflector* is a router that repeats the mDNS packets of one network in another, as their sender.
 //!
+//! [`census`] finds out whether the node is in a [hall](super::hall). Its announcements then have marks, which take [`turns`].
+//!
 //! [`core`] combines the parts and does no I/O. [`wire`] encodes and decodes the packets, [`driver`] is the task with a
 //! [`socket`] for each [`link`], and [`renewal`] tells it when to reopen them.
 
 mod cache;
+mod census;
 mod core;
 mod driver;
 mod failures;
@@ -25,12 +28,9 @@ mod link;
 mod renewal;
 mod schedule;
 mod socket;
+mod turns;
 mod wire;
-
-use libp2p::{Multiaddr, PeerId};
 
 pub(crate) use driver::{MdnsContext, run};
 pub(crate) use link::Subnets;
-
-/// A claim that this peer is at this address.
-pub(crate) type Announcement = (PeerId, Multiaddr);
+pub(crate) use wire::{Announcement, Mark};

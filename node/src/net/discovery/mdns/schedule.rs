@@ -11,8 +11,13 @@
 //!   answered. An asker needs only a few nodes: the others dial it, or are introduced by these.
 //! * The more answers it hears, the longer it pauses between its own. This limits many nodes that start together, of
 //!   which none has peers yet.
+//! * In a hall, few of the hosts are a node's peers. So it counts all hosts as peers here, and believes any host that answers with marks.
 
-use std::time::{Duration, Instant};
+use std::{
+    collections::BTreeSet,
+    net::IpAddr,
+    time::{Duration, Instant},
+};
 
 use rand::{RngExt, rngs::StdRng};
 
@@ -34,6 +39,8 @@ const EXTRA_PAUSE_PER_ANSWER: Duration = Duration::from_millis(200);
 const MAX_EXTRA_PAUSE: Duration = Duration::from_secs(20);
 /// How many answers of its peers make a node's own answer unnecessary.
 const ENOUGH_ANSWERS: usize = 8;
+/// The same for the hosts that answer with marks. A newcomer needs three, to know that it is in a hall.
+const ENOUGH_MARKED_ANSWERS: usize = 4;
 /// How often a new node announces itself, however many peers it has by then.
 const MIN_ANNOUNCEMENTS: usize = 2;
 /// The pause between announcements: at least, and for each peer.
@@ -54,6 +61,8 @@ pub(super) struct SendSchedule {
     /// How often a question was due since discovery began.
     asked: usize,
     announce_at: Instant,
+    /// When new marks are to be announced. Others wait for them, so the answers of a crowd do not delay this.
+    marks_at: Option<Instant>,
     answer: Option<ScheduledAnswer>,
     /// When this node last sent an answer or an announcement.
     answered: Option<Instant>,
@@ -67,12 +76,14 @@ struct ScheduledAnswer {
     due: Instant,
     /// How many peers have answered the question meanwhile.
     peer_answers: usize,
+    /// The hosts that have answered it with marks.
+    marked_answers: BTreeSet<IpAddr>,
 }
 
 impl SendSchedule {
     pub(super) fn new(now: Instant, random: &mut StdRng) -> Self {
         let at = now + send_delay(random);
-        Self { ask_at: at, asked: 0, announce_at: at, answer: None, answered: None, answers_seen: 0 }
+        Self { ask_at: at, asked: 0, announce_at: at, marks_at: None, answer: None, answered: None, answers_seen: 0 }
     }
 
     /// Begins discovery anew: other nodes may have come or gone, or may have missed a packet.
@@ -87,6 +98,10 @@ impl SendSchedule {
         self.announce_at = self.announce_at.min(now + send_delay(random));
     }
 
+    pub(super) fn announce_marks(&mut self, now: Instant, random: &mut StdRng) {
+        self.marks_at.get_or_insert_with(|| now + send_delay(random));
+    }
+
     /// Schedules the answer to a question that is put to all nodes.
     pub(super) fn answer(&mut self, now: Instant, peers: usize, random: &mut StdRng) {
         let spread = SPREAD_PER_PEER.mul_f64(peers as f64 * random.random::<f64>());
@@ -95,7 +110,7 @@ impl SendSchedule {
             due = due.min(pending.due);
         }
         // The new asker may have missed the answers so far, so they are counted anew.
-        self.answer = Some(ScheduledAnswer { due, peer_answers: 0 });
+        self.answer = Some(ScheduledAnswer { due, peer_answers: 0, marked_answers: BTreeSet::new() });
     }
 
     /// Handles another node's question, which is the same as this node's own.
@@ -119,6 +134,15 @@ impl SendSchedule {
         }
     }
 
+    /// Notes that an answer had marks, if this node is in a hall.
+    pub(super) fn on_marked_answer(&mut self, from: IpAddr) {
+        let Some(pending) = &mut self.answer else { return };
+        pending.marked_answers.insert(from);
+        if pending.marked_answers.len() >= ENOUGH_MARKED_ANSWERS {
+            self.answer = None;
+        }
+    }
+
     pub(super) fn next(&mut self, now: Instant, peers: usize, random: &mut StdRng) -> Option<DuePacket> {
         if self.ask_at <= now {
             // The quick repeats of the first question are only for a node that is still alone.
@@ -132,6 +156,7 @@ impl SendSchedule {
             let pause = MIN_ANNOUNCE_PAUSE.max(ANNOUNCE_PAUSE_PER_PEER * peers as u32);
             self.announce_at = now + pause.mul_f64(random.random_range(0.5..1.5));
             self.answer = None;
+            self.marks_at = None;
             self.answered = Some(now);
             self.answers_seen = 0;
             return Some(DuePacket::Answer);
@@ -162,7 +187,11 @@ impl SendSchedule {
             Some(pending) => pending.due.min(self.announce_at),
             None => self.announce_at,
         };
-        let Some(answered) = self.answered else { return due };
+        let marks_due = self.marks_at.map_or(due, |marks_at| marks_at.min(due));
+        let Some(answered) = self.answered else { return marks_due };
+        if self.marks_at.is_some() {
+            return marks_due.max(answered + MIN_ANSWER_PAUSE);
+        }
         let surplus_answers = self.answers_seen.saturating_sub(ENOUGH_ANSWERS as u32);
         let extra_pause = EXTRA_PAUSE_PER_ANSWER.saturating_mul(surplus_answers).min(MAX_EXTRA_PAUSE);
         due.max(answered + MIN_ANSWER_PAUSE + extra_pause)

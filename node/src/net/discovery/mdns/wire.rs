@@ -1,6 +1,6 @@
 //! The mDNS packets about nodes: the service from libp2p's specification, in the format of RFC 6762.
 
-use std::{collections::BTreeSet, net::IpAddr};
+use std::{collections::BTreeSet, net::IpAddr, sync::Arc};
 
 use hickory_proto::{
     op::{Message, MessageType, OpCode},
@@ -16,6 +16,9 @@ const SERVICE_ENUMERATION: &str = "_services._dns-sd._udp.local.";
 const SERVICE_LABELS: &[u8] = b"\x04_p2p\x04_udp\x05local\0";
 /// The prefix of an address in a TXT record.
 const DNSADDR: &str = "dnsaddr=";
+/// The prefix of the string with marks in a TXT record, and how many it has at most.
+const MARKS: &[u8] = b"marks=";
+pub(super) const MAX_MARKS: usize = 64;
 /// The greatest length of an mDNS packet, in bytes.
 pub(super) const MAX_PACKET: usize = 9000;
 /// How many addresses are read from a packet, and how many are announced in one.
@@ -34,6 +37,18 @@ const ONE_QUESTION: [u8; 10] = [0, 0, 0, 1, 0, 0, 0, 0, 0, 0];
 const TYPE_PTR: u16 = 12;
 const CLASS_IN: u16 = 1;
 
+/// A short hash by which a node in a hall shows an interest to those who share it.
+pub(crate) type Mark = [u8; 3];
+
+/// A claim that this peer is at this address.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Announcement {
+    pub(crate) peer: PeerId,
+    pub(crate) address: Multiaddr,
+    /// `None` unless the peer takes the network for a hall.
+    pub(crate) marks: Option<Arc<[Mark]>>,
+}
+
 /// What a packet says about nodes.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Packet {
@@ -46,7 +61,7 @@ pub(super) enum Packet {
     /// The packet asks which services there are.
     Enumerates,
     /// The packet announces these peers at these addresses.
-    Announces(Vec<(PeerId, Multiaddr)>),
+    Announces(Vec<Announcement>),
 }
 
 /// Whether a packet may be about nodes, or about the node called `name`. Most are about printers and the like.
@@ -109,7 +124,7 @@ fn could_hold_what_it_counts(packet: &[u8]) -> bool {
 
 /// Returns the nodes that an answer announces. Withdrawn records, with a time to live of zero, are ignored: their sender is
 /// not to be believed about others, and a node that is gone is noticed anyway.
-fn announcements(message: &Message) -> Vec<(PeerId, Multiaddr)> {
+fn announcements(message: &Message) -> Vec<Announcement> {
     let instances: BTreeSet<&Name> = message
         .answers
         .iter()
@@ -129,7 +144,23 @@ fn announcements(message: &Message) -> Vec<(PeerId, Multiaddr)> {
         RData::TXT(text) => Some(&text.txt_data),
         _ => None,
     });
-    texts.flatten().take(MAX_ADDRESSES).filter_map(|text| address(text)).collect()
+    let mut announcements = Vec::new();
+    let mut unread = MAX_ADDRESSES;
+    for strings in texts {
+        let strings = strings.get(..unread).unwrap_or(strings);
+        unread -= strings.len();
+        let marks = strings.iter().find_map(|text| marks(text));
+        for (peer, address) in strings.iter().filter_map(|text| address(text)) {
+            announcements.push(Announcement { peer, address, marks: marks.clone() });
+        }
+    }
+    announcements
+}
+
+/// Returns the marks in a TXT record's string.
+fn marks(text: &[u8]) -> Option<Arc<[Mark]>> {
+    let (marks, _rest) = text.strip_prefix(MARKS)?.as_chunks();
+    Some(marks.get(..MAX_MARKS).unwrap_or(marks).into())
 }
 
 /// Returns the peer and the address in a TXT record's string.
@@ -153,7 +184,13 @@ pub(super) fn question(id: u16) -> Vec<u8> {
 
 /// Encodes the answer of a node that calls itself `name`, which is a single label. With `names_service`, it also answers
 /// [`Packet::Enumerates`]. Returns `None` if there is nothing to announce.
-pub(super) fn answer(name: &str, me: PeerId, addresses: &[Multiaddr], names_service: bool) -> Option<Vec<u8>> {
+pub(super) fn answer(
+    name: &str,
+    me: PeerId,
+    addresses: &[Multiaddr],
+    marks: Option<&[Mark]>,
+    names_service: bool,
+) -> Option<Vec<u8>> {
     let addresses = addresses.get(..MAX_ANNOUNCED).unwrap_or(addresses);
     let endpoints: Vec<(IpAddr, u16)> = addresses.iter().filter_map(host_and_port).collect();
     let (_, port) = *endpoints.first()?;
@@ -170,9 +207,12 @@ pub(super) fn answer(name: &str, me: PeerId, addresses: &[Multiaddr], names_serv
             RData::PTR(rdata::PTR(service)),
         ));
     }
-    let texts = addresses.iter().map(|address| format!("{DNSADDR}{address}/p2p/{me}")).collect();
+    let mut texts: Vec<Vec<u8>> =
+        addresses.iter().map(|address| format!("{DNSADDR}{address}/p2p/{me}").into_bytes()).collect();
+    texts.extend(marks.map(|marks| [MARKS, marks.as_flattened()].concat()));
+    let texts = texts.iter().map(Vec::as_slice).collect();
     let mut own = vec![
-        (instance.clone(), RData::TXT(rdata::TXT::new(texts))),
+        (instance.clone(), RData::TXT(rdata::TXT::from_bytes(texts))),
         (instance, RData::SRV(rdata::SRV::new(0, 0, port, host.clone()))),
     ];
     let hosts: BTreeSet<IpAddr> = endpoints.iter().map(|(ip, _)| *ip).collect();
@@ -208,30 +248,45 @@ mod tests {
         text.parse().unwrap()
     }
 
+    fn unmarked(peer: PeerId, address: Multiaddr) -> Announcement {
+        Announcement { peer, address, marks: None }
+    }
+
+    #[test]
+    fn marks_round_trip_and_none_is_not_the_same_as_no_marks() {
+        let peer = PeerId::random();
+        let address = addr("/ip4/10.0.0.1/tcp/4001");
+        for marks in [Vec::new(), vec![*b"\"=\xff"], vec![[0; 3]; MAX_MARKS]] {
+            let packet = answer("a-name", peer, std::slice::from_ref(&address), Some(&marks), false).unwrap();
+            let expected = Announcement { peer, address: address.clone(), marks: Some(marks.into()) };
+            assert_eq!(parse(&packet), Some(Packet::Announces(vec![expected])));
+        }
+    }
+
     #[test]
     fn announcement_round_trips() {
         let me = PeerId::random();
         let addresses = [addr("/ip4/10.0.0.1/tcp/4001"), addr("/ip4/10.0.0.1/udp/4001/quic-v1")];
-        let packet = answer("a-name", me, &addresses, false).unwrap();
-        assert_eq!(parse(&packet), Some(Packet::Announces(addresses.map(|address| (me, address)).to_vec())));
+        let packet = answer("a-name", me, &addresses, None, false).unwrap();
+        assert_eq!(parse(&packet), Some(Packet::Announces(addresses.map(|address| unmarked(me, address)).to_vec())));
         assert_eq!(parse(&question(7)), Some(Packet::Asks(7)));
-        assert_eq!(answer("a-name", me, &[], false), None);
+        assert_eq!(answer("a-name", me, &[], None, false), None);
     }
 
     #[test]
     fn text_without_its_pointer_is_read() {
         let me = PeerId::random();
         let address = addr("/ip4/10.0.0.1/tcp/4001");
-        let packet = answer("a-name", me, std::slice::from_ref(&address), false).unwrap();
+        let packet = answer("a-name", me, std::slice::from_ref(&address), None, false).unwrap();
         let mut message = Message::from_vec(&packet).unwrap();
         message.answers = std::mem::take(&mut message.additionals);
-        assert_eq!(parse(&message.to_vec().unwrap()), Some(Packet::Announces(vec![(me, address)])));
+        assert_eq!(parse(&message.to_vec().unwrap()), Some(Packet::Announces(vec![unmarked(me, address)])));
     }
 
     #[test]
     fn answer_has_srv_and_address_records() {
         let addresses = [addr("/ip4/10.0.0.1/tcp/4001"), addr("/ip6/fd00::1/tcp/4001")];
-        let message = Message::from_vec(&answer("a-name", PeerId::random(), &addresses, true).unwrap()).unwrap();
+        let message = Message::from_vec(&answer("a-name", PeerId::random(), &addresses, None, true).unwrap()).unwrap();
         let records = message.answers.iter().chain(&message.additionals[1..]);
         let records: Vec<_> = records.map(|record| format!("{} {}", record.name, record.data)).collect();
         let expected = [
@@ -281,7 +336,7 @@ mod tests {
         packet.extend_from_slice(&(text.len() as u16 + 1).to_be_bytes());
         packet.push(text.len() as u8);
         packet.extend_from_slice(text.as_bytes());
-        assert_eq!(parse(&packet), Some(Packet::Announces(vec![(peer, addr("/ip4/10.0.0.1/tcp/4001"))])));
+        assert_eq!(parse(&packet), Some(Packet::Announces(vec![unmarked(peer, addr("/ip4/10.0.0.1/tcp/4001"))])));
         for n in 0..packet.len() {
             assert_eq!(parse(&packet[..n]), None, "the first {n} bytes of it");
         }

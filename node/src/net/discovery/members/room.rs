@@ -102,6 +102,14 @@ impl RoomRecords {
         Self { id, signer, nick: String::new(), own: None, peers: Vec::new(), crowd: None }
     }
 
+    pub(super) fn id(&self) -> RoomId {
+        self.id
+    }
+
+    pub(super) fn is_large(&self) -> bool {
+        self.peers.len() >= MIN_CROWD
+    }
+
     /// Returns whether the nick has changed.
     pub(super) fn set_nick(&mut self, nick: &str) -> bool {
         let changed = self.nick != nick;
@@ -309,7 +317,7 @@ impl RoomRecords {
     /// The peers to which all watched peers are connected, too. They are taken to be connected to everybody. `None` if
     /// they are fewer than [`MIN_CROWD`].
     pub(super) fn crowd(&mut self) -> Option<Arc<BTreeSet<PeerId>>> {
-        if self.peers.len() < MIN_CROWD {
+        if !self.is_large() {
             return None;
         }
         let crowd = self.crowd.get_or_insert_with(|| {
@@ -329,7 +337,7 @@ impl RoomRecords {
     /// Otherwise only the peers that came first would be watched, which may all be wired servers. A server reaches even
     /// wireless clients that cannot reach each other, so [`Self::crowd`] would take those to be connected to everybody.
     fn watch_next(&mut self) {
-        if self.peers.len() < MIN_CROWD {
+        if !self.is_large() {
             return;
         }
         let Some(own) = &self.own else { return };

@@ -186,9 +186,19 @@ impl MemberTable {
         self.rooms.get_mut(&handle)?.crowd()
     }
 
-    /// All relayed records.
-    pub(crate) fn relayed(&self) -> impl Iterator<Item = &Arc<Record>> {
-        self.rooms.values().flat_map(RoomRecords::relayed)
+    /// All peers of a large room.
+    pub(crate) fn crowd_in_hall(&self, handle: u32) -> Option<Arc<BTreeSet<PeerId>>> {
+        let room = self.rooms.get(&handle).filter(|room| room.is_large())?;
+        Some(Arc::new(room.peers().collect()))
+    }
+
+    /// All relayed records, each with its room.
+    pub(crate) fn relayed(&self) -> impl Iterator<Item = (RoomId, &Arc<Record>)> {
+        self.rooms.values().flat_map(|room| room.relayed().map(|record| (room.id(), record)))
+    }
+
+    pub(crate) fn room_id(&self, handle: u32) -> Option<RoomId> {
+        self.rooms.get(&handle).map(RoomRecords::id)
     }
 
     /// Whether [`MemberTable::take_due`] has to be called.

@@ -162,7 +162,6 @@ impl App {
             self.warn_that_copies_stay(&post);
         }
 
-        let now = self.now;
         let Some(room) = self.room_mut() else {
             return self.error_notice(NO_ROOM);
         };
@@ -184,7 +183,7 @@ impl App {
         {
             thread.user_replies();
         } else if post.is_line() {
-            room.user_writes(now);
+            room.user_writes();
             self.move_reader(RoomView::go_to_newest);
         }
         self.save_as_joined(&name);
