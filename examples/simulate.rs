@@ -4,6 +4,7 @@
 //! - Many runs: `cargo run --release --example simulate -- --seeds 10000 --from 0`
 //! - One run, told step by step: `cargo run --release --example simulate -- --seed 42 --trace`
 //! - Slow links, and a crowd: `cargo run --release --example simulate -- --links`, or `--crowd 1000`
+//! - A crowd that comes and goes, merges and empties: `--crowd 1000 --changes`
 
 #![allow(clippy::print_stdout, reason = "an example shows what it does")]
 
@@ -15,12 +16,15 @@ use std::{
     time::{Duration, Instant},
 };
 
-use anyhow::{Error, Result, ensure};
+use anyhow::{Context, Error, Result, ensure};
 use clap::Parser;
-use distchat_simulator::{Batch, Fault, RunPlan, SimLink, Trace, run, scenario};
+use distchat_simulator::{Batch, Fault, RunPlan, SimLink, Trace, hall::Hall, run, scenario};
 
 /// The width of the progress bar, in characters.
 const BAR_WIDTH: u64 = 40;
+const CROWD_SEED: u64 = 1;
+/// How many hosts stay in a hall that empties.
+const REMAINING_HOSTS: usize = 20;
 
 /// Runs replicas under every fault at once, and demands that they keep all promises.
 #[derive(Parser)]
@@ -43,16 +47,20 @@ struct Arguments {
     /// Measure catching up over slow links instead.
     #[arg(long, exclusive = true)]
     links: bool,
-    /// Measure how this many replicas become equal instead.
-    #[arg(long, exclusive = true, value_parser = clap::value_parser!(u16).range(2..))]
+    /// Measure how this many hosts of a LAN connect and become equal instead.
+    #[arg(long, conflicts_with_all = ["seeds", "from", "seed", "threads"], value_parser = clap::value_parser!(u16).range(2..))]
     crowd: Option<u16>,
+    /// Let that crowd come and go, merge with another, and leave.
+    #[arg(long, requires = "crowd")]
+    changes: bool,
 }
 
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
     let result = match (arguments.seed, arguments.crowd) {
         (Some(seed), _) => one(seed, arguments.trace),
-        (None, Some(replicas)) => crowd(replicas.into()),
+        (None, Some(hosts)) if arguments.changes => changes(hosts.into()),
+        (None, Some(hosts)) => crowd(hosts.into()),
         (None, None) if arguments.links => links(),
         (None, None) => many(&arguments),
     };
@@ -99,14 +107,59 @@ fn links() -> Result<()> {
     Ok(())
 }
 
-fn crowd(replicas: usize) -> Result<()> {
-    let seed = 1;
-    let dials_per_replica = 8;
-    let writers = replicas.min(100);
-    let run = scenario::crowd(seed, replicas, dials_per_replica, writers).map_err(Error::msg)?;
-    println!("{replicas} replicas with at most {} connections are equal after {:.1?}", run.connections, run.time);
+fn crowd(hosts: usize) -> Result<()> {
+    let mut hall = Hall::gather(CROWD_SEED, hosts, 1, 0.0);
+    println!("{hosts} hosts have started");
+    show_cost(&mut hall)?;
+    let connections = hall.connections();
+    let arrival = hall.welcome_newcomer().context("a newcomer stays alone")?;
+    println!(
+        "  a newcomer has a peer after {:.1?}, and its private room after {:.1?}",
+        arrival.first_peer, arrival.private_room
+    );
+
+    let writers = hosts.min(100);
+    let run = scenario::crowd(CROWD_SEED, hosts, connections, writers).map_err(Error::msg)?;
+    println!("with a message from each of {writers} hosts, all replicas are equal after {:.1?}", run.time);
     println!("  a replica began {:.1} rounds on average, and {} at most", run.rounds, run.most_rounds);
     println!("  it sent {} bytes on average; the transcript has {}", run.bytes, run.transcript_bytes);
+    Ok(())
+}
+
+fn changes(hosts: usize) -> Result<()> {
+    let hour = Duration::from_secs(3600);
+    let mut hall = Hall::gather(CROWD_SEED, hosts, 2, 0.0);
+    hall.merge();
+    let large = hall.time_until(hour, |hall| !hall.is_large_room_split()).context("the large room stays split")?;
+    let rest = hall.time_until(hour, |hall| hall.split_private_rooms() == 0).context("a private room stays split")?;
+    println!(
+        "two halls of {} merge: the large room after {large:.0?}, all rooms after {:.0?}",
+        hosts / 2,
+        large + rest
+    );
+    show_cost(&mut hall)?;
+
+    hall.come_and_go(hosts / 5, Duration::from_secs(1));
+    println!("a fifth have gone and come again");
+    show_cost(&mut hall)?;
+
+    hall.empty_to(REMAINING_HOSTS);
+    let is_whole = |hall: &Hall| !hall.is_large_room_split() && hall.split_private_rooms() == 0;
+    let whole = hall.time_until(hour, is_whole).context("a room stays split")?;
+    let rest = hall.time_until(hour, |hall| hall.hosts_in_hall() == 0).context("it stays a hall")?;
+    println!(
+        "all but {REMAINING_HOSTS} leave: rooms are whole after {whole:.0?}, and it is no hall after {:.0?}",
+        whole + rest
+    );
+    show_cost(&mut hall)
+}
+
+fn show_cost(hall: &mut Hall) -> Result<()> {
+    let cost = hall.measure();
+    println!("  connections: {} (median), {} at most", cost.connections, cost.most_connections);
+    println!("  idle: a host receives {:.1} packets/s, {:.1} of them mDNS", cost.packets, cost.mdns_packets);
+    ensure!(!hall.is_large_room_split(), "the large room is split");
+    ensure!(hall.split_private_rooms() == 0, "{} private rooms are split", hall.split_private_rooms());
     Ok(())
 }
 

@@ -30,7 +30,7 @@
 //! | `delivery` | the time from one program's input to another one's output, on a LAN |
 //! | `writer` | one of five programs on a LAN writes `--lines`: in line mode and with `send --lines`, beside Elixir and the floor |
 //! | `slow-link` | `--joiners` nodes fetch `--messages` over one link of `--kbit` and `--round-trip` ms; so does raw TCP |
-//! | `crowd` | `--hosts` programs start together on a LAN: first message, idle traffic and CPU, a newcomer |
+//! | `crowd` | `--hosts` programs start on a LAN, with pairs and a team: connections, idle traffic, a line, a newcomer |
 //! | `file` | a host fetches `--megabytes` from another, over a link of `--kbit` (0: no limit); so does `scp` or raw TCP |
 //! | `file-class` | `--joiners` hosts fetch `--megabytes` at once, each on a link of `--kbit` |
 //! | `get` | `distchat get` saves `--megabytes`, through a daemon and on its own; so does plain TCP |

@@ -31,7 +31,9 @@ use crate::{Machine, PATIENCE, machine::scratch};
 const PREFIX: &str = "dct";
 /// Where `ip netns` keeps the namespaces by name.
 const NAMESPACES: &str = "/run/netns";
-const NETWORK: &str = "10.77.0";
+const NETWORK: &str = "10.77";
+/// How many hosts share the third byte of their addresses. A LAN with no more than these is a /24.
+const HOSTS_PER_BLOCK: usize = 250;
 /// The network of the hosts that have a second cable.
 const SECOND_NETWORK: &str = "10.78.0";
 /// The port on which hosts test whether packets pass. Nothing else uses it.
@@ -56,7 +58,8 @@ impl Lan {
     /// # Panics
     /// If it cannot be created; [`crate::skip::lan_or_skip`] checks that first.
     pub fn new(hosts: usize) -> Self {
-        assert!((1..=250).contains(&hosts), "a LAN has 1 to 250 hosts");
+        assert!((1..=1000).contains(&hosts), "a LAN has 1 to 1,000 hosts");
+        let prefix = if hosts <= HOSTS_PER_BLOCK { 24 } else { 16 };
         let lan = Self::empty(hosts, true);
         let bridge = lan.bridge();
         ip(None, &format!("netns add {bridge}\n"));
@@ -74,7 +77,7 @@ impl Lan {
             ip(
                 Some(&name),
                 &format!(
-                    "link set lo up\naddr add {address}/24 dev eth0\nlink set eth0 up\nroute add default dev eth0\n"
+                    "link set lo up\naddr add {address}/{prefix} dev eth0\nlink set eth0 up\nroute add default dev eth0\n"
                 ),
             );
             cables += &format!("link set {cable} master br0 up\n");
@@ -133,7 +136,7 @@ impl Lan {
 
     /// Returns the address of a host.
     pub fn address(&self, host: usize) -> String {
-        format!("{NETWORK}.{}", host + 1)
+        format!("{NETWORK}.{}.{}", host / HOSTS_PER_BLOCK, host % HOSTS_PER_BLOCK + 1)
     }
 
     /// Pulls a host's cable, so that the host sees its interface go down.

@@ -15,12 +15,19 @@
 //! * no author is made to have said anything that it did not say;
 //! * no correct replica took another for a liar, and each liar cost each correct replica a limited number of bytes.
 //!
-//! [`run()`] runs one seed, [`Batch`] many. [`scenario`] measures slow links and crowds.
+//! [`run()`] runs one seed, [`Batch`] many. [`scenario`] measures slow links and crowds. [`hall`] finds out who
+//! connects to whom on a large LAN.
+
+// The node's files that this crate includes have unit tests, which need the whole node.
+#![cfg(not(test))]
 
 pub mod batch;
 mod check;
+pub mod hall;
+mod net;
 mod run;
 pub mod scenario;
+mod util;
 
 pub use batch::Batch;
 pub use distchat_lab::world::{

@@ -7,7 +7,7 @@ use std::{
 
 use distchat_crdt::Key;
 
-use distchat_lab::world::{World, hellos, host::SimHost, random::Random};
+use distchat_lab::world::{World, hellos, host::SimHost};
 
 use crate::{HostPlan, NetworkFaults, PlannedAction, RunPlan, SimLink, Trace, check};
 
@@ -105,23 +105,11 @@ pub struct Crowd {
     pub transcript_bytes: usize,
 }
 
-/// Connects `replicas` replicas, of which `writers` have each said a message that no other has. Each connects to `dials`
-/// others at random.
+/// Connects `replicas` replicas, of which `writers` have each said a message that no other has. `edges` are their connections.
 ///
 /// # Errors
 /// If a promise was broken, or they are not equal after ten minutes.
-pub fn crowd(seed: u64, replicas: usize, dials: usize, writers: usize) -> Result<Crowd, String> {
-    let mut random = Random::new(seed, 0);
-    let mut edges = BTreeSet::new();
-    for _ in 0..dials {
-        for from in 0..replicas {
-            let to = random.below(replicas);
-            if from != to {
-                edges.insert((from.min(to), from.max(to)));
-            }
-        }
-    }
-
+pub fn crowd(seed: u64, replicas: usize, edges: BTreeSet<(usize, usize)>, writers: usize) -> Result<Crowd, String> {
     let mut world = World::new(quiet(seed, replicas, edges), Trace::silent());
     world.begin();
     for writer in 0..writers {

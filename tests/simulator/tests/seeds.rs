@@ -1,12 +1,11 @@
 //! The fixed seeds, which every change must pass.
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test reports by panicking")]
 
+mod hall;
+
 use std::{thread::available_parallelism, time::Duration};
 
-use distchat_simulator::{
-    Batch, SimLink,
-    scenario::{catch_up, crowd},
-};
+use distchat_simulator::{Batch, SimLink, scenario::catch_up};
 
 #[test]
 fn a_thousand_runs_keep_every_promise_and_every_fault_hits() {
@@ -34,13 +33,6 @@ fn slow_link_catches_up_at_its_rate() {
             }
         }
     }
-}
-
-#[test]
-fn a_thousand_replicas_with_few_connections_converge() {
-    let run = crowd(1, 1000, 4, 20).unwrap();
-    assert!(run.connections <= 24, "{run:?}");
-    assert!(run.bytes < 50 * run.transcript_bytes, "{run:?}");
 }
 
 #[test]
