@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use distchat_tests::{
     Chat, Lan, Launch, PATIENCE,
     helpers::{
-        command::{attempt, run, string_of},
+        command::{attempt, run, run_plain, string_of},
         devices::link,
         files::{get, share},
         private::invitation_to,
@@ -118,6 +118,10 @@ fn members_of_a_private_room_and_of_a_team_find_each_other() {
     other.ask(&format!("/accept {}", invitation_to(one.launch(), "p/deal")), "joined");
     one.say("between us");
     other.wait_text("between us");
+
+    let said = run_plain(&hall.launch(CROWD), &["send", &format!("dm/{}", other.author()), "hello"], "", 0);
+    // The newcomer may have dialled the addressee before it knew of the hall.
+    assert!(!said.contains("not reachable") || said.contains("a room that you are both in"), "{said}");
 
     let newcomer = hall.launch(CROWD).room("elsewhere").start();
     eventually("the newcomer is in the hall", || {

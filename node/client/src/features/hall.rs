@@ -11,6 +11,8 @@ pub(crate) const SOME_PEERS: &str =
     "this network has very many computers, and only the few that this one is connected to are counted";
 pub(crate) const SOME_MEMBERS: &str =
     "this network has very many computers, so more people may be online than are shown";
+pub(crate) const NEEDS_SHARED_ROOM: &str = "this network has very many computers, so they may be online all the same: \
+                                            a first message reaches them only through a room that you are both in";
 
 /// A node of an earlier release knows no halls.
 pub(crate) async fn is_inside(node: &Client) -> bool {

@@ -9,6 +9,7 @@ use super::run::Run;
 use crate::base::room_kind::RoomKind;
 use crate::execute::waiting::POLL_INTERVAL;
 use crate::execute::warnings;
+use crate::features::hall;
 use crate::features::handover::{self, Keeper};
 use crate::features::nearby::{self, MAX_SEEN_ROOMS};
 use crate::features::private::report::PrivateReport;
@@ -152,9 +153,14 @@ async fn locate_direct_message(run: &mut Run, room: &Room, last: Key) -> Result<
     }
     let room = room.name().clone();
     let keys = node.carried(room.clone()).await?;
-    let report =
-        if keys.contains(&last) { PrivateReport::Carried { room, keys } } else { PrivateReport::Undelivered(room) };
-    run.tell(Report::Private(report)).await;
+    if keys.contains(&last) {
+        run.tell(Report::Private(PrivateReport::Carried { room, keys })).await;
+        return Ok(());
+    }
+    run.tell(Report::Private(PrivateReport::Undelivered(room))).await;
+    if hall::is_inside(node).await {
+        run.notice(hall::NEEDS_SHARED_ROOM.to_owned()).await;
+    }
     Ok(())
 }
 

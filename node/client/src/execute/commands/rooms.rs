@@ -183,6 +183,9 @@ pub(super) async fn list_open(run: &mut Run) -> Result<(), Problem> {
     if run.policy().is_person_in_chat() {
         closed::list(run).await?;
     }
+    if hall::is_inside(&run.node()).await {
+        run.notice(hall::SOME_PEERS.to_owned()).await;
+    }
     Ok(())
 }
 

@@ -35,6 +35,8 @@ const SEARCH_BATCH: usize = 6;
 const SEARCH_PAUSE: Duration = Duration::from_secs(2);
 /// How long a newcomer gets to announce its marks, before it is taken for an earlier release.
 const MARKS_WAIT: Duration = Duration::from_secs(5);
+/// A node that is new itself waits less, because a command may give up after three seconds.
+const NEWCOMERS_MARKS_WAIT: Duration = Duration::from_millis(1300);
 /// How many unmarked peers are dialled: usually, and while they may be the ones that the node lacks.
 const MAX_UNMARKED: usize = 4;
 const MAX_UNMARKED_IN_NEED: usize = 32;
@@ -61,6 +63,8 @@ pub(super) struct Choice<'a> {
     pub(super) me: PeerId,
     pub(super) now: Instant,
     pub(super) dials_per_room: usize,
+    /// Whether this node has only just entered the hall.
+    pub(super) is_newcomer: bool,
     pub(super) directory: &'a Directory,
     pub(super) connections: &'a Connections<'a>,
     /// When each peer on trial was chosen. New choices are added.
@@ -143,7 +147,8 @@ impl Choice<'_> {
     /// An earlier release dials whomever it hears, but hears of few. Usually it is left to the nodes to which it is closer
     /// in the ring than all their peers, so that not the whole hall dials it.
     fn choose_unmarked(&mut self, interests: &SortedMap<Interest, Sharers>) {
-        let has_waited = |listing: &Listing| listing.first_heard + MARKS_WAIT <= self.now;
+        let wait = if self.is_newcomer { NEWCOMERS_MARKS_WAIT } else { MARKS_WAIT };
+        let has_waited = |listing: &Listing| listing.first_heard + wait <= self.now;
         let unmarked = self.directory.iter().filter(|(_, listing)| listing.is_unmarked() && has_waited(listing));
         let mut candidates: Vec<PeerId> = unmarked.map(|(peer, _)| *peer).collect();
         candidates.retain(|peer| self.is_available(peer));

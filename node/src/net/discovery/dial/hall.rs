@@ -29,6 +29,8 @@ const TRIAL: Duration = Duration::from_secs(15);
 const MIN_REVIEW_PAUSE: Duration = Duration::from_millis(200);
 const BUSY_REVIEW_PAUSE: Duration = Duration::from_secs(1);
 const QUIET_REVIEW_PAUSE: Duration = Duration::from_secs(5);
+/// For how long a node is new in a hall.
+const NEWCOMER_TIME: Duration = Duration::from_secs(3);
 /// A peer that fails this soon after it was first heard is probably there, behind a firewall.
 const JUST_ARRIVED: Duration = Duration::from_secs(30);
 
@@ -44,6 +46,7 @@ pub(super) struct Hall {
     /// When the next review is due. `None` outside of a hall.
     review_at: Option<Instant>,
     reviewed_at: Option<Instant>,
+    entered_at: Option<Instant>,
     /// Whether this node should announce itself, so that a peer that it cannot dial can dial it.
     wants_announcement: bool,
 }
@@ -58,6 +61,7 @@ impl Hall {
             on_trial: SortedMap::new(),
             review_at: None,
             reviewed_at: None,
+            entered_at: None,
             wants_announcement: false,
         }
     }
@@ -68,6 +72,7 @@ impl Hall {
 
     pub(super) fn enter(&mut self, now: Instant) {
         self.review_at = Some(now);
+        self.entered_at = Some(now);
     }
 
     pub(super) fn leave(&mut self) {
@@ -179,7 +184,9 @@ impl Hall {
 
     /// Returns the peers to dial now.
     pub(super) fn choose(&mut self, now: Instant, connections: &Connections<'_>, random: &mut StdRng) -> Vec<PeerId> {
+        let is_newcomer = self.entered_at.is_some_and(|entered_at| now < entered_at + NEWCOMER_TIME);
         let choice = Choice {
+            is_newcomer,
             me: self.me,
             now,
             dials_per_room: self.dials_per_room,
@@ -190,7 +197,13 @@ impl Hall {
             chosen: Vec::new(),
         };
         let chosen = choice.make(&self.interests);
-        let pause = if self.on_trial.is_empty() { QUIET_REVIEW_PAUSE } else { BUSY_REVIEW_PAUSE };
+        let pause = if is_newcomer {
+            MIN_REVIEW_PAUSE
+        } else if self.on_trial.is_empty() {
+            QUIET_REVIEW_PAUSE
+        } else {
+            BUSY_REVIEW_PAUSE
+        };
         self.review_at = Some(now + pause);
         self.reviewed_at = Some(now);
         chosen
