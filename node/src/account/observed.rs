@@ -191,6 +191,12 @@ impl Observed {
         self.retirements.iter().any(|retirement| retirement.author == author)
     }
 
+    /// The date of the earliest invitation to a room.
+    pub(crate) fn first_invited_ms(&self, room: Topic) -> Option<u64> {
+        let to_room = self.invitations.iter().filter(|invitation| invitation.content.room.topic == room);
+        to_room.map(|invitation| invitation.key.time.millis()).min()
+    }
+
     /// Returns these keys, and all that are offered in their place. A new key has the secrets of the old one.
     pub(super) fn with_later_keys(&self, authors: &[AuthorId]) -> Vec<AuthorId> {
         let mut keys = authors.to_vec();

@@ -14,7 +14,7 @@ use distchat_tests::{
         private::invitation_to,
         relay::remote,
         screen::{stop, wait_gone},
-        team::{GENERAL, create_room, create_team},
+        team::{GENERAL, create_remote_team, create_room, create_team},
         wait::{eventually, greet, wait_event, wait_line},
     },
     skip,
@@ -264,6 +264,23 @@ fn new_key_is_told_of_the_days_that_its_computer_has_missed() {
         first_of_kind(&run(&bob, &["team"]), "teams")["teams"][0]["standing"] == "member"
     });
     assert_has(&sync(&bob, GENERAL, 0), MISSING);
+}
+
+#[test]
+#[ignore = "slow"]
+fn leave_that_nobody_has_fetched_is_deposited_again() {
+    let Some(calendar) = Calendar::new() else { return };
+    let (_relay, address) = calendar.local_relay(Machine::loopback().chat("relay"));
+    let [ann, bob] = ["ann", "bob"].map(|name| calendar.dated(remote(name)));
+    create_remote_team(&address, &ann, &[&bob]);
+    run(&bob, &["team", "leave", "acme", "--yes"]);
+
+    calendar.turn_to(TODAY);
+    let _bobs_chat = bob.start();
+    eventually("Ann hears that Bob has left", || {
+        let listed = first_of_kind(&run(&ann, &["team", "members", "acme"]), "team_members");
+        listed["members"].as_array().unwrap().len() == 1
+    });
 }
 
 #[test]

@@ -26,6 +26,9 @@ use crate::{
 
 /// How often the roster is deposited again, and for how long a former relay is tried.
 const RENEWAL_MS: u64 = 7 * DAY_MS;
+/// A leave is deposited again when a relay has usually deleted it, for about a year.
+const LEAVE_RENEWAL_MS: u64 = 29 * DAY_MS;
+const LEAVE_RENEWED_FOR_MS: u64 = 365 * DAY_MS;
 /// Each deposit of the roster tells this many former members that they are out, the most recent first.
 const MAX_REMOVAL_NOTICES: usize = 16;
 /// How many members get a receipt, admins first.
@@ -183,9 +186,17 @@ pub(crate) fn relay(record: &TeamRecord, me: AuthorId) -> Option<&RelayAddress> 
 }
 
 /// The relay of a team that the user is out of. Only there can a device hear that they have returned on another one.
-pub(crate) fn relay_for_return(record: &TeamRecord, me: AuthorId) -> Option<&RelayAddress> {
+pub(crate) fn relay_of_former_team(record: &TeamRecord, me: AuthorId) -> Option<&RelayAddress> {
     let is_out = matches!(record.standing(me), TeamStanding::Left | TeamStanding::Removed);
     record.mail.relay.as_ref().filter(|_| is_out)
+}
+
+/// Whether the user's leave may have expired at the relay. If no member has fetched it, they all still write to the user.
+pub(crate) fn is_leave_due_again(record: &TeamRecord, me: AuthorId, now_ms: u64) -> bool {
+    let is_own_leave = record.standing(me) == TeamStanding::Left && record.notice.is_none() && record.has_resigned(me);
+    let is_recent = record.removal_of(me, me).is_some_and(|leave| now_ms < leave.time_ms() + LEAVE_RENEWED_FOR_MS);
+    let (_, deposited_ms) = record.mail.deposited;
+    is_own_leave && is_recent && now_ms > deposited_ms + LEAVE_RENEWAL_MS
 }
 
 pub(crate) fn is_deposited(record: &TeamRecord) -> bool {

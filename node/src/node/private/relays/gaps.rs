@@ -25,7 +25,7 @@ use crate::{
         update::Update,
     },
     net::relay::gaps::{GapsRequest, PeerGaps},
-    node::{registry::OpenRooms, wiring::Wiring},
+    node::{observer::Observer, registry::OpenRooms, wiring::Wiring},
     room::{RoomContext, Slot},
     util::{sorted_map::SortedMap, time::now_ms},
 };
@@ -44,6 +44,7 @@ pub(super) struct Gaps {
     seen_account: watch::Sender<Arc<Account>>,
     shared: Arc<RoomContext>,
     rooms: OpenRooms,
+    observer: Arc<Observer>,
 }
 
 impl Gaps {
@@ -52,6 +53,7 @@ impl Gaps {
             seen_account: watch::Sender::new(wiring.account.read()),
             shared: wiring.shared.clone(),
             rooms: wiring.rooms.clone(),
+            observer: wiring.observer.clone(),
         }
     }
 
@@ -172,21 +174,26 @@ impl Gaps {
         let missed = coverage.missed_by(checkpoint, now);
         let mut evidence = Evidence::default();
         if missed.is_some() || coverage.has_gaps() {
-            evidence.begun_ms = self.begun_ms(slot).await?;
             evidence.members = self.members(slot).await?;
+        }
+        if missed.is_some() {
+            evidence.begun_ms = self.begun_ms(slot).await?;
         }
         let delay = if missed.is_some() { Duration::ZERO } else { WRITE_DELAY };
         self.edit(slot, delay, |coverage| coverage.note_checkpoint(checkpoint, &evidence, now));
         Ok(())
     }
 
-    /// Members deposit their names again each day, so even a newcomer has messages from the room's early days.
+    /// Members deposit their names again each day, so a newcomer usually has messages from the room's early days. If none
+    /// has been online for long, the roster or an invitation shows the room's age.
     async fn begun_ms(&self, slot: &Slot) -> Result<Option<u64>, RoomError> {
         let written_ms = slot.store.first_written_ms(slot.number).await?;
         let account = self.shared.account();
         let record = slot.access.team().and_then(|team| account.teams.get(team));
         let listed_ms = record.and_then(|record| listed_ms(record.roster.team(), slot));
-        Ok(written_ms.into_iter().chain(listed_ms).min())
+        let observed = Box::pin(self.observer.messages()).await?;
+        let invited_ms = observed.first_invited_ms(slot.id.topic());
+        Ok([written_ms, listed_ms, invited_ms].into_iter().flatten().min())
     }
 
     /// Returns everybody who can write in a room on another computer.

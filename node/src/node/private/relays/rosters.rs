@@ -109,11 +109,12 @@ impl RosterMail {
         wanted
     }
 
-    /// A linked device of a former member asks once after its start.
+    /// A linked device of a former member asks once after its start. Whoever has left says so again now and then.
     fn relay<'a>(&self, account: &Account, team: &'a TeamRecord) -> Option<&'a RelayAddress> {
         let may_have_returned = account.devices.has_others() && !self.asked.borrow().contains(&team.id());
-        let for_return = mail::relay_for_return(team, account.me).filter(|_| may_have_returned);
-        mail::relay(team, account.me).or(for_return)
+        let is_leave_due = mail::is_leave_due_again(team, account.me, now_ms());
+        let former = mail::relay_of_former_team(team, account.me).filter(|_| may_have_returned || is_leave_due);
+        mail::relay(team, account.me).or(former)
     }
 
     fn progress(&self, team: TeamId) -> RosterProgress {
