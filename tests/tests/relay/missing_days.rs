@@ -276,8 +276,9 @@ fn leave_that_nobody_has_fetched_is_deposited_again() {
     run(&bob, &["team", "leave", "acme", "--yes"]);
 
     calendar.turn_to(TODAY);
-    let _bobs_chat = bob.start();
     eventually("Ann hears that Bob has left", || {
+        // The two are never online together.
+        attempt(&bob, &["history", GENERAL, "--sync", "--linger", "2"]);
         let listed = first_of_kind(&run(&ann, &["team", "members", "acme"]), "team_members");
         listed["members"].as_array().unwrap().len() == 1
     });

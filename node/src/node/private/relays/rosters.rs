@@ -268,7 +268,8 @@ impl RosterMailbox<'_> {
         let me = self.account.me();
         let heads = record.roster.heads();
         let planned = progress.deposit_at.take();
-        if self.is_present_relay(&record) && mail::is_due(&record, me, now_ms()) {
+        let uses_relay = self.is_present_relay(&record) || mail::is_leave_due_again(&record, me, now_ms());
+        if uses_relay && mail::is_due(&record, me, now_ms()) {
             let is_own_change =
                 heads.iter().filter_map(|head| record.roster.get(head)).any(|entry| entry.author() == me);
             let has_waited = planned.is_some_and(|at| at <= Instant::now());
