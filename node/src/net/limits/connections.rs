@@ -19,8 +19,11 @@ use libp2p::{
     },
 };
 
-use super::admission::{Admission, Denied, Evicted};
-use crate::net::{counters::LiveCounters, discovery::dial::MAX_FOUND_DIALLED, entered::Entered};
+use super::{
+    admission::{Admission, Denied, Evicted},
+    dials::MAX_FOUND_DIALLED,
+};
+use crate::net::{counters::LiveCounters, entered::Entered};
 use crate::util::sorted_map::SortedMap;
 
 /// How many connections a node may open itself: to found peers, and a few more for addresses that the user gave.

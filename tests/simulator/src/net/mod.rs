@@ -7,3 +7,4 @@ mod address;
 pub(crate) mod discovery;
 #[path = "../../../../node/src/net/error.rs"]
 mod error;
+mod limits;

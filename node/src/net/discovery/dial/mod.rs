@@ -43,13 +43,12 @@ use super::{
 use crate::net::{
     address::{Dialable, dialable, dialable_or_named},
     error::ConnectError,
+    limits::dials::MAX_FOUND_DIALLED,
 };
 use crate::util::sorted_map::SortedMap;
 
 pub(crate) use wanted::{MAX_WANTED, Reason};
 
-/// How many connections a node opens to found peers.
-pub(crate) const MAX_FOUND_DIALLED: usize = 128;
 /// How many dials may be in progress.
 const MAX_IN_FLIGHT: usize = 24;
 /// How often a node that has dialled as many found peers as it may trades one connection for another.
