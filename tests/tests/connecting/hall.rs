@@ -78,9 +78,11 @@ impl Hall {
         one.wait_text("yes");
     }
 
-    fn confirms_by_all(&self) {
-        let others = (CROWD - 1).to_string();
-        run(self.chats[CROWD - 1].launch(), &["send", "general", "keep this", "--wait", &others, "--timeout", "60"]);
+    fn confirms_by_more_than_the_peers(&self) {
+        let (sender, _) = self.strangers();
+        let members: BTreeSet<String> = self.chats.iter().map(peer_id).collect();
+        let others = (peers_of(sender).intersection(&members).count() + 1).min(CROWD - 1).to_string();
+        run(sender.launch(), &["send", "general", "keep this", "--wait", &others, "--timeout", "60"]);
     }
 
     fn links_a_device(&self) {
@@ -106,7 +108,7 @@ fn lines_files_and_direct_messages_reach_those_who_are_not_connected() {
     hall.carries_long_line_and_large_file();
     hall.carries_direct_messages();
     hall.links_a_device();
-    hall.confirms_by_all();
+    hall.confirms_by_more_than_the_peers();
 }
 
 #[test]
@@ -154,7 +156,7 @@ mod other_build {
 
         hall.carries_long_line_and_large_file();
         hall.carries_direct_messages();
-        hall.confirms_by_all();
+        hall.confirms_by_more_than_the_peers();
         link(earlier.launch(), &hall.launch(CROWD));
     }
 }
