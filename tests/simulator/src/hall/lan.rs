@@ -201,7 +201,8 @@ impl Lan {
         }
         self.hosts[by].dialer.reached(&dial.target, peer, &dial.address);
         for (host, other) in [(by, target), (target, by)] {
-            let (peer, address) = (self.hosts[other].peer, address_of(self.hosts[other].ip));
+            let peer = self.hosts[other].peer;
+            let address = address_of(self.hosts[other].ip);
             let connected = &mut self.hosts[host];
             connected.peers.insert(peer, other);
             connected.dialer.connected(self.now, peer, &address);
