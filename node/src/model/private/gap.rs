@@ -57,6 +57,10 @@ impl Span {
     fn hull(self, other: Self) -> Self {
         Self { from: self.from.min(other.from), until: self.until.max(other.until) }
     }
+
+    fn ends_after(self, time_ms: Option<u64>) -> bool {
+        time_ms.is_some_and(|time_ms| time_ms < self.until)
+    }
 }
 
 /// A room has fetched a mailbox to its end.
@@ -84,8 +88,10 @@ pub(crate) struct Lacked {
 /// What a room's history says about who may have written in a gap.
 #[derive(Default)]
 pub(crate) struct Evidence {
-    /// The earliest time at which the room is known to have existed.
-    pub(crate) begun_ms: Option<u64>,
+    /// The time of the room's oldest message.
+    pub(crate) oldest_ms: Option<u64>,
+    /// The earliest time at which a roster or an invitation names the room.
+    pub(crate) named_ms: Option<u64>,
     /// Everybody who can write in the room on another computer.
     pub(crate) members: BTreeSet<AuthorId>,
 }
@@ -111,6 +117,9 @@ pub(crate) struct Coverage {
     last: Option<Checkpoint>,
     /// The oldest first.
     gaps: Vec<OpenGap>,
+    /// The time that the first checkpoint did not reach, while the room has no message from it. Most rooms did not exist then.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    blank_past: Option<Span>,
 }
 
 impl Coverage {
@@ -138,6 +147,10 @@ impl Coverage {
 
     pub(crate) fn has_gaps(&self) -> bool {
         !self.gaps.is_empty()
+    }
+
+    pub(crate) fn has_blank_past(&self) -> bool {
+        self.blank_past.is_some()
     }
 
     pub(crate) fn has_same_gaps(&self, other: &Self) -> bool {
@@ -177,19 +190,32 @@ impl Coverage {
     pub(crate) fn note_checkpoint(&mut self, checkpoint: Checkpoint, evidence: &Evidence, now_ms: u64) {
         if let Some(span) = self.missed_by(checkpoint, now_ms) {
             let was_member = span.from != EVER_MS;
-            let has_existed = was_member || evidence.begun_ms.is_some_and(|begun_ms| begun_ms < span.until);
-            if has_existed {
-                self.open(OpenGap {
-                    span,
-                    settled: BTreeSet::new(),
-                    awaited: BTreeSet::new(),
-                    is_long_absence: was_member && self.expired(checkpoint, now_ms).is_some(),
-                    shared_ms: None,
-                });
+            if was_member {
+                let is_long_absence = self.expired(checkpoint, now_ms).is_some();
+                self.open(OpenGap { is_long_absence, ..OpenGap::new(span) });
+            } else {
+                self.blank_past = Some(span);
+                if span.ends_after(evidence.named_ms) {
+                    self.open(OpenGap::new(span));
+                }
             }
         }
+        self.note_oldest_message(evidence.oldest_ms);
         self.last = Some(checkpoint);
         self.review(&evidence.members, now_ms);
+    }
+
+    /// Whether a message of this time shows that the room is older than it seemed.
+    pub(crate) fn is_older_than_known(&self, oldest_ms: Option<u64>) -> bool {
+        self.blank_past.is_some_and(|past| past.ends_after(oldest_ms))
+    }
+
+    /// Opens a gap if the room is older than it seemed. A peer that has ended this gap before had no such message either.
+    pub(crate) fn note_oldest_message(&mut self, oldest_ms: Option<u64>) {
+        if let Some(past) = self.blank_past.take_if(|past| past.ends_after(oldest_ms)) {
+            self.open(OpenGap::new(past));
+            self.gaps.sort_by_key(|gap| gap.span.from);
+        }
     }
 
     /// Works out whom each gap awaits, and ends those that are over.
@@ -261,6 +287,10 @@ impl Coverage {
 }
 
 impl OpenGap {
+    fn new(span: Span) -> Self {
+        Self { span, settled: BTreeSet::new(), awaited: BTreeSet::new(), is_long_absence: false, shared_ms: None }
+    }
+
     fn is_over(&self, now_ms: u64) -> bool {
         let is_given_up = self.shared_ms.is_some_and(|shared_ms| now_ms.saturating_sub(shared_ms) > SHARED_GAP_MS);
         let is_by_wrong_clock = self.span.until.saturating_sub(now_ms) > DAY_MS;
@@ -289,7 +319,7 @@ mod tests {
     }
 
     fn colleagues() -> Evidence {
-        Evidence { members: [ANN, CYD].into(), begun_ms: Some(day(0)) }
+        Evidence { members: [ANN, CYD].into(), oldest_ms: Some(day(0)), named_ms: None }
     }
 
     /// Takes the day of each checkpoint, and for how many days the relay then keeps mail.
@@ -357,6 +387,28 @@ mod tests {
         assert!(shown(&coverage).is_empty());
         coverage.note_checkpoint(checkpoint(46, 30), &colleagues(), day(46));
         assert_eq!(shown(&coverage)[0].authors, [ANN, CYD]);
+    }
+
+    #[test]
+    fn room_that_seemed_new_gets_its_gap_with_an_old_message() {
+        for named_ms in [None, Some(day(0))] {
+            let without_messages = Evidence { oldest_ms: None, named_ms, ..colleagues() };
+            let mut coverage = Coverage::default();
+            coverage.note_checkpoint(checkpoint(45, 30), &without_messages, day(45));
+            assert_eq!(coverage.has_gaps(), named_ms.is_some());
+
+            // The user's other computer takes the room for new, too.
+            coverage.note_sync(None, &[], &colleagues().members, day(45));
+            coverage.note_checkpoint(checkpoint(46, 30), &without_messages, day(46));
+            assert!(!coverage.has_gaps());
+
+            coverage.note_checkpoint(checkpoint(47, 30), &colleagues(), day(47));
+            assert_eq!(coverage.spans(), [Span { from: EVER_MS, until: day(15) }]);
+
+            coverage.note_sync(Some(ANN), &[], &colleagues().members, day(47));
+            coverage.note_checkpoint(checkpoint(48, 30), &colleagues(), day(48));
+            assert!(!coverage.has_gaps());
+        }
     }
 
     #[test]

@@ -173,27 +173,30 @@ impl Gaps {
         let now = now_ms();
         let missed = coverage.missed_by(checkpoint, now);
         let mut evidence = Evidence::default();
-        if missed.is_some() || coverage.has_gaps() {
+        if missed.is_some() || coverage.has_blank_past() {
+            evidence.oldest_ms = slot.store.first_written_ms(slot.number).await?;
+        }
+        let may_open_gap = missed.is_some() || coverage.is_older_than_known(evidence.oldest_ms);
+        if may_open_gap || coverage.has_gaps() {
             evidence.members = self.members(slot).await?;
         }
         if missed.is_some() {
-            evidence.begun_ms = self.begun_ms(slot).await?;
+            evidence.named_ms = self.named_ms(slot).await?;
         }
-        let delay = if missed.is_some() { Duration::ZERO } else { WRITE_DELAY };
+        let delay = if may_open_gap { Duration::ZERO } else { WRITE_DELAY };
         self.edit(slot, delay, |coverage| coverage.note_checkpoint(checkpoint, &evidence, now));
         Ok(())
     }
 
     /// Members deposit their names again each day, so a newcomer usually has messages from the room's early days. If none
     /// has been online for long, the roster or an invitation shows the room's age.
-    async fn begun_ms(&self, slot: &Slot) -> Result<Option<u64>, RoomError> {
-        let written_ms = slot.store.first_written_ms(slot.number).await?;
+    async fn named_ms(&self, slot: &Slot) -> Result<Option<u64>, RoomError> {
         let account = self.shared.account();
         let record = slot.access.team().and_then(|team| account.teams.get(team));
         let listed_ms = record.and_then(|record| listed_ms(record.roster.team(), slot));
         let observed = Box::pin(self.observer.messages()).await?;
         let invited_ms = observed.first_invited_ms(slot.id.topic());
-        Ok([written_ms, listed_ms, invited_ms].into_iter().flatten().min())
+        Ok([listed_ms, invited_ms].into_iter().flatten().min())
     }
 
     /// Returns everybody who can write in a room on another computer.
@@ -276,6 +279,7 @@ impl Gaps {
         // The room answers this only once the peers' messages are on disk.
         let fingerprint = self.rooms.handle(slot.clone()).fingerprint().await?.fingerprint;
         let members = self.members(slot).await?;
+        let oldest_ms = slot.store.first_written_ms(slot.number).await?;
         let mut used_answers = 0;
         for (peer, answer) in peers.iter().zip(answers) {
             let Ok(Some(answer)) = answer else { continue };
@@ -288,7 +292,10 @@ impl Gaps {
                 PeerGaps::Unknown if is_in_sync && peer.has_synced && !is_own => (None, Vec::new()),
                 PeerGaps::Lacked(_) | PeerGaps::Unknown => continue,
             };
-            self.edit(slot, Duration::ZERO, |coverage| coverage.note_sync(settled, &spans, &members, now_ms()));
+            self.edit(slot, Duration::ZERO, |coverage| {
+                coverage.note_oldest_message(oldest_ms);
+                coverage.note_sync(settled, &spans, &members, now_ms());
+            });
             used_answers += 1;
         }
         Ok(used_answers == peers.len())
