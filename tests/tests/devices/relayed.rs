@@ -3,7 +3,7 @@
 use distchat_tests::{
     Launch, Machine,
     helpers::{
-        command::{assert_has, has_text, patient, run, run_plain, string_of},
+        command::{assert_has, has_text, patient, run, run_plain, string_of, texts},
         devices::link,
         disk::is_on_disk,
         relay::{LocalRelay, remote},
@@ -98,6 +98,17 @@ fn block_on_the_desktop_holds_and_a_lost_cursor_loses_nothing() {
     talk(&team.laptop, &team.bob, ["fifth", "unwanted"]);
     fetch(&team.desktop, "acme/general");
     assert!(!is_on_disk(&team.desktop, "unwanted"));
+}
+
+#[test]
+#[ignore = "slow"]
+fn messages_to_a_former_colleague_reach_the_desktop() {
+    let team = team();
+    talk(&team.laptop, &team.bob, ["lunch?", "at noon"]);
+    run(&team.laptop, &["team", "remove", "acme", "bob", "--yes"]);
+    run(&team.laptop, &["send", "dm/bob", "good luck"]);
+    fetch(&team.desktop, GENERAL);
+    assert_eq!(texts(&team.desktop, "dm/bob"), ["lunch?", "at noon", "good luck"]);
 }
 
 #[test]

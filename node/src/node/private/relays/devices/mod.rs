@@ -12,6 +12,7 @@ mod exchange;
 use std::sync::Arc;
 
 use distchat_crdt::{
+    AuthorId,
     relay::{RelayAddress, Tag},
     team::TeamId,
 };
@@ -194,14 +195,16 @@ impl DeviceMail {
         })
     }
 
-    /// The open conversations with the team's other members.
+    /// The open conversations with the team's other members. Former ones count, too: the last messages may come after the news.
     fn conversations_in(&self, team: TeamId) -> Vec<Arc<Slot>> {
         let account = self.account.read();
-        let Some(members) = account.teams.state(Some(team)).map(|team| &team.members) else { return Vec::new() };
+        let Some(roster) = account.teams.state(Some(team)) else { return Vec::new() };
+        let is_colleague = |other: AuthorId| {
+            let was_ever_member = roster.members.contains_key(&other) || roster.former.contains_key(&other);
+            was_ever_member && other != account.me
+        };
         let mut slots = self.rooms.slots();
-        slots.retain(|slot| {
-            slot.access.partner().is_some_and(|other| other != account.me && members.contains_key(&other))
-        });
+        slots.retain(|slot| slot.access.partner().is_some_and(is_colleague));
         slots
     }
 
