@@ -167,7 +167,9 @@ impl Table {
         }
         for (topic, (interest, role)) in self.rooms.iter().filter(|(topic, _)| !self.closed.contains(topic)) {
             list.insert(*interest, (*role, Entrance::Room(*topic)));
-            if let (Role::Member, Some(author)) = (role, self.author) {
+            if *role == Role::Member
+                && let Some(author) = self.author
+            {
                 list.insert(interest.call(&author.0), (Role::Called, Entrance::Nothing));
             }
         }
