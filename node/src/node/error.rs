@@ -4,7 +4,7 @@ use std::{io, path::PathBuf};
 
 use thiserror::Error;
 
-use super::profile::ProfileError;
+use super::profile::{ProfileError, SettingNames};
 use crate::{
     model::{
         error::{NickError, RoomError},
@@ -36,6 +36,15 @@ pub(crate) enum StartErrorKind {
 }
 
 impl StartError {
+    /// The message with the flags of the `distchat` program in place of the builder's methods. Only for that program.
+    #[doc(hidden)]
+    pub fn for_command_line(&self) -> String {
+        match &self.0 {
+            StartErrorKind::Profile(error) => error.describe(SettingNames::COMMAND_LINE),
+            other => other.to_string(),
+        }
+    }
+
     /// The exit code for a program that ends because of this error.
     ///
     /// - 1: anything unexpected, or others could have tampered with the directory

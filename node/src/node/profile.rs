@@ -32,18 +32,13 @@ const MAX_KEY_FILE: u64 = 1024;
 
 /// Why a profile cannot be used.
 #[derive(Debug, Error)]
+#[error("{}", self.describe(SettingNames::LIBRARY))]
 pub(crate) enum ProfileError {
     /// The name is invalid, because it would not be a safe file name everywhere.
-    #[error(
-        "`{0}` is not a valid profile name: give --name 1 to {MAX_NAME} of the characters A-Z a-z 0-9 . _ - without \
-             a dot in front"
-    )]
     BadName(String),
     /// The system does not provide a home directory.
-    #[error("there is no home directory to keep the history in: give a directory with --data-dir")]
     NoDataDir,
     /// Another process holds the profile.
-    #[error("profile `{name}` is in use by {holder}: choose another with --name, or stop that process")]
     InUse {
         /// The profile.
         name: String,
@@ -51,8 +46,6 @@ pub(crate) enum ProfileError {
         holder: String,
     },
     /// The key file exists but cannot be read, or no key could be created.
-    #[error("the key {} cannot be read or created ({error}): check that the file and its directory belong to you, or \
-             choose another profile with --name", path.display())]
     Key {
         /// The key file.
         path: PathBuf,
@@ -60,14 +53,10 @@ pub(crate) enum ProfileError {
         error: io::Error,
     },
     /// The key file does not contain a key.
-    #[error("the key {} is not 64 hex digits: restore it from a backup, or move it away to start with a new key, as a new \
-         person to others", .0.display())]
     KeyMalformed(PathBuf),
     /// A later release has written a file.
-    #[error("{} is from a newer version of this program: update it", .0.display())]
     Newer(PathBuf),
     /// Other users could have tampered with a file or directory.
-    #[error("{} is not safe to use: {why}. To use another directory, give it with --data-dir", path.display())]
     Unsafe {
         /// The file or directory.
         path: PathBuf,
@@ -75,14 +64,63 @@ pub(crate) enum ProfileError {
         why: String,
     },
     /// A directory or the lock file cannot be used.
-    #[error("{} cannot be used ({error}): check that it belongs to you and is writable, or give another directory \
-             with --data-dir", path.display())]
     Io {
         /// The file or directory.
         path: PathBuf,
         /// The system's error.
         error: io::Error,
     },
+}
+
+/// What the reader of an error calls the settings that it advises.
+#[derive(Clone, Copy)]
+pub(super) struct SettingNames {
+    profile: &'static str,
+    data_dir: &'static str,
+}
+
+impl SettingNames {
+    const LIBRARY: Self = Self { profile: "`Builder::profile`", data_dir: "`Builder::data_dir`" };
+    pub(super) const COMMAND_LINE: Self = Self { profile: "--name", data_dir: "--data-dir" };
+}
+
+impl ProfileError {
+    pub(super) fn describe(&self, SettingNames { profile, data_dir }: SettingNames) -> String {
+        match self {
+            Self::BadName(name) => format!(
+                "`{name}` is not a valid profile name: give {profile} 1 to {MAX_NAME} of the characters A-Z a-z 0-9 . _ - \
+                 without a dot in front"
+            ),
+            Self::NoDataDir => {
+                format!("there is no home directory to keep the history in: give a directory with {data_dir}")
+            }
+            Self::InUse { name, holder } => {
+                format!("profile `{name}` is in use by {holder}: choose another with {profile}, or stop that process")
+            }
+            Self::Key { path, error } => format!(
+                "the key {} cannot be read or created ({error}): check that the file and its directory belong to you, or \
+                 choose another profile with {profile}",
+                path.display()
+            ),
+            Self::KeyMalformed(path) => format!(
+                "the key {} is not 64 hex digits: restore it from a backup, or move it away to start with a new key, as a \
+                 new person to others",
+                path.display()
+            ),
+            Self::Newer(path) => format!("{} is from a newer version of this program: update it", path.display()),
+            Self::Unsafe { path, why } => {
+                format!(
+                    "{} is not safe to use: {why}. To use another directory, give it with {data_dir}",
+                    path.display()
+                )
+            }
+            Self::Io { path, error } => format!(
+                "{} cannot be used ({error}): check that it belongs to you and is writable, or give another directory with \
+                 {data_dir}",
+                path.display()
+            ),
+        }
+    }
 }
 
 impl From<Refused> for ProfileError {
@@ -356,7 +394,7 @@ mod tests {
         }
         for name in ["", ".", "..", ".hidden", "a/b", "a b", "é", "a\u{1b}[1m", &"x".repeat(65)] {
             check_error(open(temp.path(), name), "1 to 64 of the characters");
-            check_error(Profile::in_memory(name), "--name");
+            check_error(Profile::in_memory(name), "`Builder::profile`");
         }
         assert!(!open(temp.path(), "a\u{1b}[1m").unwrap_err().to_string().contains('\u{1b}'));
     }

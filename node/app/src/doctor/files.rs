@@ -21,7 +21,7 @@ const GROUP_AND_OTHERS: u32 = 0o077;
 /// # Errors
 /// If there is no place for the files; the text says what to do.
 pub(crate) fn observe(config: &Config) -> Result<Option<Files>, String> {
-    let Some(dir) = config.directory().map_err(|error| error.to_string())? else { return Ok(None) };
+    let Some(dir) = config.directory().map_err(|error| error.for_command_line())? else { return Ok(None) };
     let place = nearest_existing(&dir);
     Ok(Some(Files {
         exists: dir.exists(),

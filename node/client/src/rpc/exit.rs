@@ -98,7 +98,7 @@ impl From<DeviceError> for Failure {
 impl From<OpenError> for Failure {
     fn from(error: OpenError) -> Self {
         match error {
-            OpenError::Start(error) => Self { message: error.to_string(), code: error.exit_code() },
+            OpenError::Start(error) => Self { message: error.for_command_line(), code: error.exit_code() },
             OpenError::Attach(problem) => problem.into(),
         }
     }

@@ -31,11 +31,12 @@ const EXIT_IN_USE: u8 = 3;
 
 /// Why no node can be used.
 #[derive(Debug, thiserror::Error)]
-#[error(transparent)]
 pub enum OpenError {
     /// The node could not be started.
+    #[error("{}", .0.for_command_line())]
     Start(#[from] StartError),
     /// A node is running but cannot be used.
+    #[error(transparent)]
     Attach(#[from] Problem),
 }
 

@@ -54,7 +54,7 @@ impl BackupJob {
         mut signals: Signals,
         command: impl AsyncFnOnce(Self, &mut Vec<Report>) -> Result<(), Failure>,
     ) -> Result<(), Failure> {
-        let directory = config.directory().map_err(|error| Failure::usage(error.to_string()))?;
+        let directory = config.directory().map_err(|error| Failure::usage(error.for_command_line()))?;
         let directory = directory.ok_or_else(|| Failure::usage("with --memory, no profile is on disk".to_owned()))?;
         let stop = CancellationToken::new();
         let job = Self { profile: config.profile, directory, stop: stop.clone() };

@@ -226,7 +226,7 @@ async fn verify(job: &BackupJob, scratch: &Path) -> Result<TrialResult, Failure>
     let node = Node::start(config).await.map_err(|error| Failure {
         message: format!(
             "nothing was restored, because the profile would not open: {}",
-            with_final_path(error.to_string())
+            with_final_path(error.for_command_line())
         ),
         code: error.exit_code(),
     })?;

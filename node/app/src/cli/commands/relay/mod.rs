@@ -226,7 +226,7 @@ fn directory(options: &Config) -> Result<PathBuf, Failure> {
     match options.directory() {
         Ok(Some(profile)) => Ok(profile.with_file_name(DIRECTORY)),
         Ok(None) => Err(Failure::usage("a relay keeps its key and its mailbox on disk: leave out --memory".to_owned())),
-        Err(error) => Err(Failure { message: error.to_string(), code: error.exit_code() }),
+        Err(error) => Err(Failure { message: error.for_command_line(), code: error.exit_code() }),
     }
 }
 
