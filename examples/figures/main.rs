@@ -20,6 +20,7 @@
 //! | `search` | queries of every kind over `--messages` lines, and the size of the index |
 //! | `inbox` | a daemon with `--messages` answers for the inbox and for a thread |
 //! | `resume` | reading from a cursor after `--messages` lines, and after ten times as many |
+//! | `log` | following a typed log of a tenth of `--messages` and of all; resets during a catch-up |
 //! | `hooks` | a post through a webhook, against one through the socket |
 //! | `private` | a private room and a conversation against a public room; trying `--messages` envelopes for others |
 //! | `forgetting` | a room that forgets: latency, two years on a fast clock, and erasing beside another room; needs libfaketime |
@@ -96,7 +97,7 @@ use tokio::task::block_in_place;
 
 use crate::joiner::Sources;
 
-const ROWS: [&str; 29] = [
+const ROWS: [&str; 30] = [
     "latency",
     "broadcasts",
     "joiner",
@@ -108,6 +109,7 @@ const ROWS: [&str; 29] = [
     "search",
     "inbox",
     "resume",
+    "log",
     "hooks",
     "private",
     "forgetting",
@@ -228,6 +230,7 @@ async fn main() -> Result<()> {
                 "echo" => echo::run(&history::of(kept, options.messages).await?, &scratch).await?,
                 "search" => search::run(&scratch, options.messages).await?,
                 "resume" => resume::run(&scratch, options.messages).await?,
+                "log" => resume::log::run(&scratch, options.messages).await?,
                 "private" => private::run(&scratch, options.messages).await?,
                 #[cfg(not(target_os = "linux"))]
                 "forgetting" => println!("  skipped: needs libfaketime and /proc of Linux"),

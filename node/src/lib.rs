@@ -9,11 +9,11 @@
 //! async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //!     # // The next line would look for peers and write to the disk, so it is only compiled.
 //!     # async fn _as_it_reads() -> Result<(), Box<dyn std::error::Error>> {
-//!     let node = Node::builder().profile("alice").start().await?;
+//!     let node = Node::builder().data_dir("chat-data").nick("alice").start().await?;
 //!     # node.shutdown().await;
 //!     # Ok(())
 //!     # }
-//!     # let node = Node::builder().profile("alice").memory(true).offline(true).start().await?;
+//!     # let node = Node::builder().nick("alice").memory(true).offline(true).start().await?;
 //!     let room = node.open_room(&"general".parse()?).await?;
 //!     let mut changes = room.subscribe();
 //!     room.post(&Post::text("hello")).await?;
@@ -38,7 +38,8 @@
 //! | [`Line`] | What you read: a message with its edits, quote, reactions and the state of its file. |
 //! | [`Change`] | What a subscriber gets when a line is added, changed or removed. |
 //!
-//! [`Room::subscribe`] reports the changes from now on, and [`Room::lines`] reads the history.
+//! [`Room::subscribe`] reports the changes from now on, and [`Room::lines`] reads the history. To share values of your own
+//! type instead of a chat, see [`Log`].
 //!
 //! # Everything else, by task
 //!
@@ -77,7 +78,7 @@
 //!
 //! * **Resume after a restart:** [`Arrivals`], [`ArrivalPage`], [`Arrival`], [`Cursor`], [`CursorError`]
 //! * **Post as a bot:** [`BotName`], [`BotNameError`]
-//! * **Replicate data of your own:** [`Record`]
+//! * **Replicate data of your own:** [`Log`], [`LogItem`], [`Record`]
 //!
 //! ## Private rooms, teams and devices
 //!
@@ -190,7 +191,7 @@ pub use node::{
     Arrivals, AuthorUsage, Builder, Inbox, LineCount, LinkOffer, Linked, Node, RoomUsage, SeenRoom, StoredRoom, Teams,
     inspect,
 };
-pub use room::{ExportPage, MAX_BATCH, MAX_CARRY_PAGE, Room};
+pub use room::{ExportPage, Log, LogItem, MAX_BATCH, MAX_CARRY_PAGE, Room};
 // For the program's own crates. It is no part of the library's interface.
 #[doc(hidden)]
 pub use util::durable;

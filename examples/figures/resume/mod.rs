@@ -1,5 +1,7 @@
 //! Resuming at a cursor, in a history and in one that is ten times as long.
 
+pub(crate) mod log;
+
 use std::{
     path::Path,
     time::{Duration, Instant},

@@ -78,7 +78,7 @@ pub enum Post {
         pinned: bool,
     },
     /// An application's own data. It is replicated and ordered like every message, and no chat shows it: see
-    /// [`crate::Room::records`].
+    /// [`crate::Room::log`] and [`crate::Room::records`].
     #[serde(rename = "post-record")]
     Record {
         /// Chosen by the application, to tell its records from each other and from those of other applications.

@@ -37,7 +37,7 @@ use std::{
 };
 
 use distchat_crdt::{AuthorId, RoomName, Signer, Topic};
-use futures::FutureExt;
+use futures::{FutureExt, future::BoxFuture};
 use libp2p::{Multiaddr, PeerId};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
@@ -61,13 +61,14 @@ use self::{
     teams::TeamDriver,
 };
 use crate::{
-    account::AccountInput,
+    account::{AccountInput, moves},
     files::{self, Files},
     model::{
         error::RoomError,
         event::{PeerInfo, RoomInfo, RoomState},
         guest::GuestId,
         line::{Body, Line},
+        private::Move,
         update::{EventHub, Subscription, Update, trace::Tracing},
     },
     net::{AddressBook, ConnectError, Counters},
@@ -447,7 +448,7 @@ impl Node {
 }
 
 impl Overlay for NodeParts {
-    fn note(&self, input: AccountInput) -> futures::future::BoxFuture<'_, Result<(), RoomError>> {
+    fn note(&self, input: AccountInput) -> BoxFuture<'_, Result<(), RoomError>> {
         Box::pin(self.account.note(input))
     }
 
@@ -464,6 +465,28 @@ impl Overlay for NodeParts {
 
     fn successors(&self, room: Topic) -> Vec<Arc<Slot>> {
         self.rooms.successors(room)
+    }
+
+    fn open_slot<'a>(&'a self, full_name: &'a RoomName) -> BoxFuture<'a, Option<Arc<Slot>>> {
+        Box::pin(async move {
+            self.turns.await_queued().await;
+            self.rooms.get(full_name).map(|room| room.slot().clone())
+        })
+    }
+
+    fn moves(&self) -> BoxFuture<'_, Result<Vec<Move>, RoomError>> {
+        Box::pin(async move {
+            let observed = self.observer.relevant().await?;
+            let open = moves::open(&self.account.read(), &observed);
+            Ok(open.into_iter().map(|(_, moved)| moved).collect())
+        })
+    }
+
+    fn has_fetched_mail<'a>(&'a self, room: &'a RoomName) -> BoxFuture<'a, bool> {
+        Box::pin(async move {
+            let relays = self.private.relays.statuses().await;
+            relays.iter().any(|relay| relay.room == *room && relay.is_fetched)
+        })
     }
 }
 

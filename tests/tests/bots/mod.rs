@@ -7,6 +7,8 @@ mod ids;
 mod impersonation;
 mod latest;
 mod prompts;
+#[cfg(unix)]
+mod records;
 mod requests;
 mod shown;
 mod start;

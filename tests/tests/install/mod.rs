@@ -1,5 +1,7 @@
 //! `distchat open` and `distchat service`. A program that a failed test leaves ends when its folder is deleted.
 
+#[cfg(feature = "full")]
+mod library;
 mod profiles;
 mod relay;
 #[cfg(feature = "full")]

@@ -196,7 +196,8 @@ impl Update {
 }
 
 /// A [`Stream`] of what happens from the moment at which it was made. Nothing waits for a slow reader: it misses items, and
-/// is told so. It ends when the node has shut down, and may be polled after that.
+/// is told so. Only that of a [`crate::Log`] begins with the past, and misses nothing. It ends when the node has shut down, and
+/// may be polled after that.
 pub struct Subscription<T>(Pin<Box<dyn Stream<Item = T> + Send + Sync>>);
 
 impl<T> Subscription<T> {

@@ -9,7 +9,7 @@ use distchat_crdt::{
 
 use crate::{
     account::{
-        AccountInput, invitations, members, moves,
+        AccountInput, invitations, members,
         names::{Label, SecretName},
         successors, teams,
     },
@@ -20,7 +20,7 @@ use crate::{
         team::TeamError,
     },
     node::Node,
-    room::Room,
+    room::{Overlay, Room},
 };
 
 /// How many members of a room are candidates at most. This is more than can move on together.
@@ -356,8 +356,7 @@ impl Node {
     /// # Errors
     /// If the history cannot be read or the node has shut down.
     pub async fn moves(&self) -> Result<Vec<Move>, RoomError> {
-        let observed = self.inner.observer.relevant().await?;
-        Ok(moves::open(&self.inner.account.read(), &observed).into_iter().map(|(_, moved)| moved).collect())
+        Overlay::moves(&*self.inner).await
     }
 
     /// Dismisses the present [moves](Node::moves) of a private room. Their invitations can still be accepted. For an earlier room,

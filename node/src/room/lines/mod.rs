@@ -20,8 +20,11 @@ pub(super) mod view;
 
 use std::sync::Arc;
 
-use distchat_crdt::{Key, Topic};
-use futures::{StreamExt, future::ready};
+use distchat_crdt::{Key, RoomName, Topic};
+use futures::{
+    StreamExt,
+    future::{BoxFuture, ready},
+};
 
 use self::span::Span;
 use super::{Room, RoomCommand, Slot};
@@ -29,10 +32,8 @@ use crate::{
     model::{
         error::RoomError,
         event::{Event, Receipt, RoomState, RoomTopic},
-        kinds,
         line::{Change, Delivery, Line, Page},
-        post::Record,
-        private::Standing,
+        private::{Move, Standing},
         update::{Subscription, Update},
     },
     store::Stage,
@@ -51,7 +52,16 @@ pub(crate) trait Overlay: Send + Sync {
 
     /// Saves an input in the account, such as the revocations that an import names. Open rooms are not
     /// updated, so the input must not be one that changes them.
-    fn note(&self, input: crate::account::AccountInput) -> futures::future::BoxFuture<'_, Result<(), RoomError>>;
+    fn note(&self, input: crate::account::AccountInput) -> BoxFuture<'_, Result<(), RoomError>>;
+
+    /// Returns the open room with this full name, once the rooms that are being opened or closed are done.
+    fn open_slot<'a>(&'a self, full_name: &'a RoomName) -> BoxFuture<'a, Option<Arc<Slot>>>;
+
+    /// See [`crate::Node::moves`].
+    fn moves(&self) -> BoxFuture<'_, Result<Vec<Move>, RoomError>>;
+
+    /// Whether a room has a relay, and has read its mailbox to the end.
+    fn has_fetched_mail<'a>(&'a self, room: &'a RoomName) -> BoxFuture<'a, bool>;
 }
 
 /// Whether a read includes the lines from before the room's last move.
@@ -179,33 +189,6 @@ impl Room {
             }
         }
         Ok(topics.into_iter().max_by_key(|topic| topic.key))
-    }
-
-    /// Returns the oldest [records](crate::Post::Record) of a kind after a place, at most `limit`, in the room's order.
-    /// [`Key::MIN`] is the place before all. [`Update::Record`] reports new ones.
-    ///
-    /// # Errors
-    /// As for [`Room::lines`].
-    pub async fn records(&self, kind: u16, after: Key, limit: usize) -> Result<Vec<Record>, RoomError> {
-        let mut stored = Vec::new();
-        for slot in self.message_slots()? {
-            let membership = team::RosterView::of(&slot, &self.shared);
-            let wanted_len = stored.len().saturating_add(limit);
-            let mut next = Some(after.max(slot.access.expired_through()));
-            // Some records are left out, so further pages are read until this slot has given `limit`.
-            while let Some(after) = next
-                && stored.len() < wanted_len
-            {
-                let page = slot.store.of_kind(slot.number, kinds::record(kind), after, limit).await?;
-                let may_have_more = page.len() == limit;
-                next = if may_have_more { page.last().map(|last| last.key) } else { None };
-                let admitted = page.into_iter().filter(|record| slot.access.admits(&record.author));
-                stored.extend(admitted.filter(|record| membership.is_by_member(record.author, record.key, record.seq)));
-            }
-        }
-        stored.sort_by_key(|stored| stored.key);
-        let oldest = stored.into_iter().take(limit);
-        Ok(oldest.map(|stored| Record { key: stored.key, author: stored.author, kind, body: stored.body }).collect())
     }
 
     pub(crate) async fn read_lines(&self, page: &Page, detail: Detail) -> Result<Vec<Line>, RoomError> {

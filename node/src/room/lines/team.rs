@@ -50,7 +50,7 @@ impl RosterView {
     }
 
     /// Whether the author is a member, or still was one when they wrote this message.
-    pub(super) fn is_by_member(&self, author: AuthorId, key: Key, seq: u64) -> bool {
+    pub(in crate::room) fn is_by_member(&self, author: AuthorId, key: Key, seq: u64) -> bool {
         let Some(team) = self.account.teams.state(self.team) else { return true };
         self.account.tenure(self.room, self.part).covers(team, author, key.time, seq)
     }

@@ -1,7 +1,7 @@
 //! The operations on one room. Most correspond to a method of [`distchat_node::Room`].
 
 use distchat_node::{
-    FingerprintInfo, FoldedPage, GuestId, Imported, Key, Line, Member, Message, Page, Post, PostToken, Receipt,
+    FingerprintInfo, FoldedPage, GuestId, Imported, Key, Line, Member, Message, Page, Post, PostToken, Receipt, Record,
     RoomName, RoomTopic, Statistics, Thread, ThreadPage,
 };
 
@@ -95,6 +95,12 @@ operations! {
     #[operation("thread-page", Read, answer = "thread")]
     fn reply_page(&self, room: RoomName, key: Key, page: ThreadPage, at_most: usize) -> Thread {
         Ok(self.room(room)?.thread_page(key, page, at_most.min(PAGE)).await?)
+    }
+
+    /// Returns at most [`PAGE`] records, the oldest first.
+    #[operation("records", Read)]
+    fn record_page(&self, room: RoomName, kind: u16, after: Option<Key>) -> Vec<Record> {
+        Ok(self.room(room)?.records(kind, after.unwrap_or(Key::MIN), PAGE).await?)
     }
 
     #[operation("topic", Read)]
