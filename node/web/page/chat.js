@@ -2,6 +2,7 @@
 
 import { GuestReplies } from "./attention/guest-replies.js";
 import { Inbox } from "./attention/inbox.js";
+import { Lobby } from "./attention/lobby.js";
 import { notifyOfLines, notifyOfPush } from "./attention/notifier.js";
 import { GuestPositions, Positions, shownCount } from "./attention/positions.js";
 import { press } from "./buttons.js";
@@ -48,6 +49,7 @@ const isWatched = () => isAttended() && !coversChat();
 export class Chat {
   room = "";
   inbox = new Inbox(this);
+  lobby = new Lobby();
   state;
   #remembered;
   #guestReplies;
@@ -93,6 +95,7 @@ export class Chat {
         if (thread) this.drafts.giveBack(room, text, thread);
         else this.#composer.giveBack(room, text);
       },
+      offerFile: (item, text) => void attempt(() => this.#offerFile(item, text)),
       done: ({ room, input, thread }, output) => {
         if (output.posted && room === this.room && !thread) this.#lastPosted = output.posted;
         if (output.entered && !thread) this.#composer.carryOver(room ?? "", output.entered);
@@ -169,6 +172,19 @@ export class Chat {
     const isNewLine = "line" in input ? !OTHER_COMMAND.test(input.line) : input.post.do === "reply";
     if (isNewLine && !typedAt.thread && isConnected()) this.#readToEnd();
     this.#outbox.add(this.room, input, typedAt);
+  }
+
+  /** @type {(item: import("./composer/outbox.js").Item, text: string) => Promise<void>} */
+  async #offerFile({ room, input, thread }, text) {
+    if (!room) return;
+    const to = "post" in input && "to" in input.post ? input.post.to : undefined;
+    const sent = () => {
+      this.drafts.takeBack(room, text, thread);
+      this.#composer.showDraft();
+    };
+    const note = "This text is too long for a message. You can share it as a file.";
+    const file = new File([text], "message.txt", { type: "text/plain" });
+    (await import("./files/preview.js")).offer(this.reader(room), [file], { to, isInThread: !!thread, note, sent });
   }
 
   /** Returns the lines that a typed command may be about. */
@@ -297,6 +313,7 @@ export class Chat {
   receive(push) {
     this.typing.receive(push);
     this.inbox.receive(push);
+    this.lobby.receive(push);
     updatePanel(push);
     void notifyOfPush(this, push);
     switch (push.push) {
@@ -587,6 +604,7 @@ export class Chat {
 
   async #recount() {
     await this.positions.recount(this.state.rooms);
+    await this.lobby.check(this.state.rooms).catch(tryLater);
     this.#showState();
   }
 

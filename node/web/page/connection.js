@@ -11,6 +11,8 @@ const SILENCE_MS = 15_000;
 /** The pause before reconnecting doubles with each failure, between these limits. */
 const MIN_PAUSE_MS = 125;
 const MAX_PAUSE_MS = 3000;
+/** The program closes the connection at a call of more bytes. */
+const MAX_CALL = 128 * 1024;
 
 export class Problem extends Error {
   /**
@@ -44,10 +46,14 @@ let author;
  */
 export function call(verb, parameters) {
   return new Promise((resolve, reject) => {
-    if (!socket) throw disconnected();
     lastId++;
+    const request = JSON.stringify({ id: lastId, do: verb, ...parameters });
+    // A character takes three bytes at most, so a short request need not be measured.
+    const isTooLong = 3 * request.length > MAX_CALL && new Blob([request]).size > MAX_CALL;
+    if (isTooLong) throw new Problem("too-long", "This text is too long.");
+    if (!socket) throw disconnected();
     openCalls.set(lastId, { resolve, reject });
-    socket.send(JSON.stringify({ id: lastId, do: verb, ...parameters }));
+    socket.send(request);
   });
 }
 

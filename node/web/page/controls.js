@@ -1,5 +1,6 @@
 // The buttons and keys around the chat, and the commands that open a part of the page.
 
+import { composerAt } from "./composer/composer.js";
 import { attempt, byId, toast } from "./dom.js";
 import { listedRooms } from "./panels/sidebar.js";
 import { isBy } from "./sender.js";
@@ -42,6 +43,19 @@ export function viewFor(chat, line) {
   return undefined;
 }
 
+/**
+ * What is typed outside of any input goes to the nearest one, as after a jump to a message.
+ * @param {KeyboardEvent} event
+ */
+function typeAnywhere(event) {
+  const { key, target, ctrlKey, metaKey } = event;
+  const isCharacter = /^\S$/u.test(key) || key === "Dead" || key === "Process";
+  const isShortcut = (ctrlKey || metaKey) && !event.getModifierState("AltGraph");
+  const isTyping = isShortcut ? key === "v" : isCharacter;
+  const hasOwnKeys = target instanceof Element && !!target.closest("input, textarea, select, audio, video");
+  if (isTyping && !hasOwnKeys && !document.querySelector("dialog[open]")) composerAt(target)?.focus();
+}
+
 /** @param {Chat} chat */
 export function wireControls(chat) {
   const showSwitcher = async () => (await import("./panels/switcher.js")).showSwitcher(chat);
@@ -56,10 +70,8 @@ export function wireControls(chat) {
     "change-name": rename,
     "link-computer": async () => (await import("./panels/link.js")).showLink(chat),
     "show-settings": async () => (await import("./panels/settings.js")).showSettings(chat),
-    "make-backup": async () => (await import("./panels/backup.js")).showBackup(),
     "show-inbox": () => showInbox(chat),
     "show-switcher": showSwitcher,
-    "next-unread": () => openNextUnread(chat, 1),
     "show-pins": async () => (await roomLists()).showPins(chat),
     "show-files": async () => (await roomLists()).showFiles(chat),
     "show-levels": async (control) => (await roomMenu()).showLevels(chat, control),
@@ -72,6 +84,7 @@ export function wireControls(chat) {
     event.preventDefault();
     void attempt(() => search(chat, /** @type {HTMLInputElement} */ (byId("words")).value));
   });
+  document.addEventListener("keydown", typeAnywhere);
   document.addEventListener("keydown", (event) => {
     const { key, code, ctrlKey, metaKey, altKey, shiftKey } = event;
     if (chat.state.guest || document.querySelector("dialog[open]")) return;

@@ -3,7 +3,7 @@
 import { catchBack, closeOnBack } from "./back.js";
 import { tryLater } from "./connection.js";
 import { announceCover } from "./cover.js";
-import { attempt, button, byId, h, sleep, svg } from "./dom.js";
+import { attempt, button, byId, focusInput, h, sleep, svg } from "./dom.js";
 import { capitalized, typedWords } from "./words.js";
 
 /** @import { Child } from "./dom.js" */
@@ -31,6 +31,14 @@ closeOnBack(() => {
   return true;
 });
 
+/** The browser would choose the button that closes the dialog, so that Enter after a paste would do that. */
+function focusFirstInput() {
+  if (dialog.querySelector("[autofocus]")) return;
+  const inputs = [...dialog.querySelectorAll("input")];
+  const first = inputs.find((input) => input.type === "text" && input.offsetParent && !input.closest("details"));
+  if (first) focusInput(first);
+}
+
 /** @type {(title: string, ...content: Child[]) => {close: () => void, closed: AbortSignal}} */
 export function openDialog(title, ...content) {
   announceCover();
@@ -52,6 +60,7 @@ export function openDialog(title, ...content) {
   );
   dialog.close();
   dialog.showModal();
+  focusFirstInput();
   catchBack();
   return { close, closed: own.signal };
 }
@@ -70,8 +79,8 @@ export async function whileOpen(closed, refresh) {
 }
 
 /**
- * Asks for a text. Each choice is a button, and Enter takes the first. Returns what closes the dialog.
- * @type {(title: string, label: string, choices: Record<string, (text: string) => unknown>, ...more: Child[]) => () => void}
+ * Asks for a text. Each choice is a button, and Enter takes the first.
+ * @type {(title: string, label: string, choices: Record<string, (text: string) => unknown>, ...more: Child[]) => ReturnType<typeof openDialog>}
  */
 export function ask(title, label, choices, ...more) {
   const input = h("input", { dir: "auto", required: true, autofocus: true, autocomplete: "off" });
@@ -82,7 +91,7 @@ export function ask(title, label, choices, ...more) {
     const choice = choices[/** @type {SubmitEvent} */ (event).submitter?.textContent ?? ""];
     void attempt(async () => {
       await choice?.(input.value.trim());
-      close();
+      opened.close();
     });
   };
   const form = h(
@@ -91,8 +100,8 @@ export function ask(title, label, choices, ...more) {
     h("label", {}, label, input),
     h("div", { class: "buttons" }, ...buttons),
   );
-  const { close } = openDialog(title, form, ...more);
-  return close;
+  const opened = openDialog(title, form, ...more);
+  return opened;
 }
 
 /** @type {(title: string, explanation: Child, label: string, action: () => unknown) => AbortSignal} */

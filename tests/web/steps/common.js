@@ -50,11 +50,20 @@ export async function fill(selector, text) {
   await page.fill(selector, text);
 }
 
+/** Opens "More options" if the field is folded away there. */
+export async function unfold(field) {
+  await field.waitFor({ state: "attached" });
+  const summary = page.locator("details:not([open])", { has: field }).getByText("More options");
+  if (await summary.count()) await summary.click();
+}
+
 export async function fillLabelled(label, text) {
+  await unfold(page.getByLabel(label));
   await page.getByLabel(label).fill(text);
 }
 
 export async function select(label, option) {
+  await unfold(page.getByLabel(label));
   await page.getByLabel(label).selectOption(option);
 }
 

@@ -111,11 +111,6 @@ export async function useRoomSwitcher() {
   await see("#room-name", "design-team");
 }
 
-export async function goToUnreadRoomByButton() {
-  await click("Next unread room");
-  await gone("#rooms .count");
-}
-
 export async function waitForOneMention() {
   await waitForNotifications(1);
   await see("#inbox-count", "1");

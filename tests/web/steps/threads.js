@@ -174,7 +174,7 @@ export async function dropFileOnThread() {
     dataTransfer.items.add(new File(["x"], "x.txt"));
     box.dispatchEvent(new DragEvent("drop", { dataTransfer, bubbles: true }));
   });
-  await see("dialog", "not to the thread");
+  await see("dialog", "Share in this thread");
   await press("Escape");
 }
 

@@ -1,8 +1,10 @@
 // Steps of `tests/tests/private/disappearing/front_ends.rs`.
 
 import { context, line, page } from "../chromium.js";
+import { unfold } from "./common.js";
 
 export async function keepForSevenDays() {
+  await unfold(page.locator("#keep"));
   await page.locator("#keep").selectOption("7d");
 }
 

@@ -2,8 +2,9 @@
 
 import { call, isConnected } from "../connection.js";
 import { attempt, byId, h } from "../dom.js";
+import { coversChat } from "../lists/panel.js";
 import { senderOf, textOf } from "../sender.js";
-import { roomLabel } from "../words.js";
+import { isGroup, roomLabel } from "../words.js";
 import { asTyped, readTyped } from "./commands.js";
 
 /** @import { Drafts } from "./drafts.js" */
@@ -11,6 +12,15 @@ import { asTyped, readTyped } from "./commands.js";
 /** @import { Input, Line } from "../types.js" */
 /** @typedef {(input: Input, target?: string) => void} Send */
 /** @typedef {{kind: "reply" | "edit", line: Line}} Context The line that the text answers or replaces. */
+/**
+ * What goes with the files that are shared from an input.
+ * @typedef {object} Accompaniment
+ * @property {string} [to] The line that they answer.
+ * @property {boolean} [isInThread]
+ * @property {string} [caption]
+ * @property {string} [note] Why they are offered.
+ * @property {() => void} [sent] Runs once the first is shared.
+ */
 
 /** The keyboard is probably on the screen. Its Enter is the only way to a new line, and is easily hit by mistake. */
 const touchScreen = matchMedia("(pointer: coarse)");
@@ -33,6 +43,24 @@ const unfinished = new Map();
 
 /** update.js does not reload the page while an element has this attribute. */
 const protectUnfinished = () => byId("text").toggleAttribute("data-unsaved", unfinished.size > 0);
+
+/** A longer draft is no caption. */
+const MAX_CAPTION = 4000;
+
+/** @type {Composer | undefined} */
+let ofRoom;
+/** @type {Composer | undefined} That of the open thread. */
+let ofThread;
+
+/**
+ * Returns the input that belongs to the place of an event.
+ * @type {(target: EventTarget | null) => Composer | undefined}
+ */
+export function composerAt(target) {
+  const isInPanel = target instanceof Element && !!target.closest("#panel");
+  const isThreadMeant = isInPanel || coversChat();
+  return isThreadMeant && ofThread ? ofThread : ofRoom;
+}
 
 export class Composer {
   #form;
@@ -91,7 +119,37 @@ export class Composer {
     this.#part(".insert-emoji").addEventListener("click", () => void attempt(() => this.#insertEmoji()));
     this.#part(".context button").addEventListener("click", () => this.#endContext());
     window.addEventListener("storage", (event) => this.#followOtherTab(event), { signal });
-    signal?.addEventListener("abort", () => this.#park());
+    if (thread) ofThread = this;
+    else ofRoom = this;
+    signal?.addEventListener("abort", () => {
+      this.#park();
+      ofThread = undefined;
+    });
+  }
+
+  focus() {
+    this.#input.focus();
+  }
+
+  /**
+   * Files take the typed text along as their caption, and answer what it answers.
+   * @returns {Accompaniment}
+   */
+  accompaniment() {
+    const isInThread = !!this.#thread;
+    if (this.#context?.kind === "edit") return { to: this.#thread, isInThread };
+    const to = this.#context?.line.key ?? this.#thread;
+    const typed = this.#input.value;
+    const isCaption = !typed.startsWith("/") && typed.length <= MAX_CAPTION;
+    const caption = isCaption ? typed : "";
+    const room = this.#room;
+    const sent = () => {
+      this.#drafts.takeBack(room, caption, this.#thread);
+      if (room !== this.#room) return;
+      this.showDraft();
+      if (to && this.#context?.line.key === to) this.#endContext();
+    };
+    return { to, isInThread, caption: caption.trim(), sent };
   }
 
   /** @param {string} selector */
@@ -139,7 +197,8 @@ export class Composer {
 
   showRoomName() {
     const room = this.#room;
-    this.#input.placeholder = room ? `Message ${roomLabel(room)}` : "Choose a room, or “Join or create a room”";
+    const addressee = isGroup(room) ? `the group ${roomLabel(room)}` : roomLabel(room);
+    this.#input.placeholder = room ? `Message ${addressee}` : "Choose a room, or “Join or create a room”";
   }
 
   /** Reads the line that is being answered again: it may have been edited or deleted, or have expired. */

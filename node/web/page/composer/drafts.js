@@ -91,4 +91,15 @@ export class Drafts extends EventTarget {
     this.keep(room, [text, this.get(room, thread)].filter(Boolean).join("\n"), thread);
     this.dispatchEvent(new Event("returned"));
   }
+
+  /**
+   * Removes a text from the start of the draft, because it was sent in another way.
+   * @type {(room: string, text: string, thread?: string) => void}
+   */
+  takeBack(room, text, thread) {
+    const draft = this.get(room, thread);
+    if (!text || !draft.startsWith(text)) return;
+    this.keep(room, draft.slice(text.length).trimStart(), thread);
+    this.dispatchEvent(new Event("returned"));
+  }
 }

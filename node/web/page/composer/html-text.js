@@ -1,21 +1,24 @@
 // Turns a pasted part of a document into text that keeps its addresses, lists, columns and styles.
 //
-// The HTML is parsed into a document without a window, which runs and fetches nothing. Only strings leave that document.
+// Only strings leave that document. In doubt, the clipboard's plain text stays.
 
 import { sleep } from "../dom.js";
+import { cssOf, hasGapBelow, saysMoreThan, shownPart, textNodesOf } from "./html-document.js";
+import { markerOf } from "./html-lists.js";
 import { PLAIN, changesMeaning, checkboxOf, shifted, styleOf, withMarkers } from "./html-styles.js";
 
 /** @import { Run, Style } from "./html-styles.js" */
 
-/** A longer text fits into no message. */
-const MAX_TEXT = 16_384;
+/** A text of more bytes may not fit into a direct message. */
+const MAX_TEXT = 15_000;
 const MAX_HTML = 2_000_000;
 /** A merged cell reaches no further than this column. */
 const MAX_SPANNED_COLUMNS = 50;
 /** One long cell must not fill all other rows with spaces. */
 const MAX_COLUMN_WIDTH = 80;
+/** How many spaces may align the columns of one table. */
+const MAX_PADDING = 4000;
 const FENCE = "```";
-const UNSEEN = "script, style, title, template, noscript, iframe, object, svg, select, [hidden]";
 const BLOCKS =
   "p, div, h1, h2, h3, h4, h5, h6, blockquote, pre, ul, ol, li, dt, dd, hr, table, caption, tr, td, th, " +
   "section, article, header, footer, figcaption, summary";
@@ -49,6 +52,13 @@ class Lines {
     if (this.#lastCharacter !== "\n") this.addExact("\n");
   }
 
+  endParagraph() {
+    this.endLine();
+    const end = this.#runs.slice(-2).map((run) => run.text);
+    const hasGap = end.length === 0 || end.join("").endsWith("\n\n");
+    if (!hasGap) this.addExact("\n");
+  }
+
   /** @param {string} text */
   addBlock(text) {
     this.endLine();
@@ -65,7 +75,7 @@ class Lines {
   }
 }
 
-/** @typedef {{keepsSpaces?: boolean, isInCode?: boolean, style?: Style}} Place */
+/** @typedef {{keepsSpaces?: boolean, isInCode?: boolean, style?: Style, plain?: string}} Place `plain` is the clipboard's plain text. */
 
 /** @type {(text: string) => string} */
 const inOneLine = (text) => text.replace(/\s+/g, " ").trim();
@@ -104,13 +114,12 @@ function codeText(element) {
 function write(node, lines, outer) {
   if (node instanceof Text) return writeText(node, lines, outer);
   if (!(node instanceof Element)) return;
-  const style = node.getAttribute("style") ?? "";
+  const style = cssOf(node);
   const keepsSpaces = outer.keepsSpaces || node.matches("pre") || /white-space(-collapse)?:\s*pre/.test(style);
   const place = { ...outer, keepsSpaces, style: styleOf(node, outer.style) };
 
   if (node.matches("br")) return lines.addExact("\n");
-  // Many sites draw an emoji as a picture.
-  if (node instanceof HTMLImageElement) return lines.addWords(node.alt);
+  if (node instanceof HTMLImageElement) return lines.addWords(emojiOf(node));
   if (node instanceof HTMLLIElement) return lines.addBlock(itemText(node, place));
   const table = node instanceof HTMLTableElement && tableText(node);
   if (table) return lines.addBlock(table);
@@ -124,6 +133,16 @@ function write(node, lines, outer) {
   const address = place.isInCode ? "" : addressOf(node);
   if (address && !showsAddress(node, address)) lines.addWords(` (${address})`);
   if (isBlock) lines.endLine();
+  if (!place.isInCode && hasGapBelow(node)) lines.endParagraph();
+}
+
+/**
+ * Many sites draw an emoji as a picture. The description of any other picture was not shown.
+ * @type {(picture: HTMLImageElement) => string}
+ */
+function emojiOf({ alt }) {
+  const isEmoji = /^:[\w+-]+:$/.test(alt) || !/\p{L}/u.test(alt);
+  return isEmoji ? alt : "";
 }
 
 /**
@@ -132,6 +151,8 @@ function write(node, lines, outer) {
  */
 function addressOf(element) {
   const href = element.matches("a") ? (element.getAttribute("href") ?? "").trim() : "";
+  // A room's name in this chat is a link to the page itself.
+  if (href === `${location.origin}/`) return "";
   if (/^https?:\/\//i.test(href)) return href.replace(/[\s<>"`\\]/g, encodeURIComponent);
   return /^mailto:([^\s?]+)/i.exec(href)?.[1] ?? "";
 }
@@ -145,17 +166,13 @@ function showsAddress(link, address) {
 /** @type {(item: HTMLLIElement, place: Place) => string} */
 function itemText(item, place) {
   const text = checkboxOf(item) + textIn(item, place);
-  const hasMarker = /^([•◦]|\d+[.)]) /.test(text);
+  const hasMarker = /^([•◦]|\d+[.)]|[a-z]\)) /.test(text);
   if (!text || hasMarker) return text;
   const list = item.parentElement;
   // Some editors put an inner list beside its item, and not into it.
   let indent = "";
   for (let outer = list?.parentElement; outer?.matches("ul, ol"); outer = outer.parentElement) indent += "  ";
-  let marker = "-";
-  if (list instanceof HTMLOListElement) {
-    const items = [...list.children].filter((child) => child.matches("li"));
-    marker = `${list.start + items.indexOf(item)}.`;
-  }
+  const marker = markerOf(item, place.plain ?? "");
   return `${indent}${marker} ${text.replaceAll("\n", `\n${indent}  `)}`;
 }
 
@@ -207,32 +224,53 @@ function tableText(table) {
     const width = Math.min(widths[x] ?? 0, MAX_COLUMN_WIDTH);
     return text + " ".repeat(Math.max(0, width - widthOf(text)));
   };
-  const aligned = rows.map((texts) => texts.map(padded).join(" | "));
+  const aligned = rows.map((texts) => texts.map(padded).join(" | ").trimEnd());
+  const compact = rows.map((texts) => texts.join(" | "));
+  const padding = aligned.join("").length - compact.join("").length;
+  const shown = padding > MAX_PADDING ? compact : aligned;
   const caption = table.caption ? textIn(table.caption, { isInCode: true }) : "";
   const links = new Lines();
   for (const link of [...table.querySelectorAll("a")].filter(addressOf)) {
     write(link, links, {});
     links.endLine();
   }
-  return [caption, `${FENCE}table`, ...aligned, FENCE, links.toString()].filter(Boolean).join("\n");
+  return [caption, `${FENCE}table`, ...shown, FENCE, links.toString()].filter(Boolean).join("\n");
+}
+
+/** @type {(node: Text) => boolean} */
+function isEmphasised(node) {
+  let style = PLAIN;
+  const ancestors = [];
+  for (let element = node.parentElement; element; element = element.parentElement) ancestors.unshift(element);
+  for (const element of ancestors) style = styleOf(element, style);
+  return style.isBold || style.isItalic;
 }
 
 /**
- * Returns nothing if the clipboard's plain text says as much.
- * @type {(html: string) => string}
+ * Whether some words stand out from others. In code, that is only the editor's highlighting.
+ * @type {(body: HTMLElement) => boolean}
  */
-function documentText(html) {
-  const { body } = new DOMParser().parseFromString(html, "text/html");
-  for (const element of body.querySelectorAll("*")) {
-    const isHidden = /(^|[;\s])display:\s*none/.test(element.getAttribute("style") ?? "");
-    if (isHidden || element.matches(UNSEEN)) element.remove();
-  }
+function hasEmphasis(body) {
+  const isCode = [...body.querySelectorAll("div, pre")].some((block) => /monospace/.test(cssOf(block)));
+  const prose = textNodesOf(body).filter((node) => !node.parentElement?.closest("pre"));
+  return !isCode && prose.some(isEmphasised) && !prose.every(isEmphasised);
+}
+
+/**
+ * Returns nothing if the clipboard's plain text says as much, or if it is the safer one.
+ * @type {(html: string, plain: string) => string}
+ */
+function documentText(html, plain) {
+  const body = shownPart(html);
+  if (saysMoreThan(body, plain)) return "";
   const hidesAddress = (/** @type {Element} */ link) => addressOf(link) && !showsAddress(link, addressOf(link));
   const hasLink = [...body.querySelectorAll("a")].some(hidesAddress);
   const hasList = body.querySelectorAll("li").length > 1;
   const hasTable = [...body.querySelectorAll("table")].some(tableText);
   const hasMeaningfulStyle = [...body.querySelectorAll("*")].some(changesMeaning);
-  return hasLink || hasList || hasTable || hasMeaningfulStyle ? textIn(body, {}) : "";
+  const isRich = hasLink || hasList || hasTable || hasMeaningfulStyle || hasEmphasis(body);
+  const text = isRich ? textIn(body, { plain }) : "";
+  return new Blob([text]).size > MAX_TEXT ? "" : text;
 }
 
 /**
@@ -249,12 +287,13 @@ export async function enrichPaste(input, { start, plain, html }) {
   const isAddress = /^https?:\/\/\S+$/.test(pasted.trim());
   const isTooLong = pasted.length > MAX_TEXT || html.length > MAX_HTML;
   if (!isInPlace || isInCode || isAddress || isTooLong) return;
-  const text = documentText(html);
+  const text = documentText(html, pasted);
   if (!text) return;
 
-  const spaceBefore = pasted.startsWith(" ") ? " " : "";
+  const isList = /^(- |\d+\. |\(?\w{1,4}\) )/.test(text);
+  const spaceBefore = pasted.startsWith(" ") && !isList ? " " : "";
   const spaceAfter = pasted.endsWith(" ") ? " " : "";
-  const needsOwnLine = /^(```|- |\d+\. )/.test(text) && start > 0 && input.value[start - 1] !== "\n";
+  const needsOwnLine = (isList || text.startsWith(FENCE)) && start > 0 && input.value[start - 1] !== "\n";
   const before = needsOwnLine ? "\n" : spaceBefore;
   const after = text.endsWith(FENCE) ? "\n" : spaceAfter;
   const typedSince = input.value.slice(end, input.selectionEnd);

@@ -6,7 +6,7 @@
 
 import { Problem, call, isConnected, tryLater } from "../connection.js";
 import { choose } from "../dialogs.js";
-import { Remembered, byId, errorToast, h, messageOf, sleep } from "../dom.js";
+import { Remembered, button, byId, errorToast, h, messageOf, sleep, toast, update } from "../dom.js";
 import { exactWords } from "../notices.js";
 import { ContactNames } from "../people/names.js";
 import { roomLabel, roomTitle } from "../words.js";
@@ -20,6 +20,8 @@ const MAX_ITEMS = 100;
 /** Of how many texts the browser remembers that they were turned into drafts. */
 const MAX_DRAFTED = 1000;
 const MAX_SHOWN = 3;
+/** How many characters of a waiting text are shown. */
+const EXCERPT = 200;
 const RETRY_MS = 1000;
 /** After these, it is not known whether the input has arrived. */
 const UNCERTAIN = ["disconnected", "closed", "attach", "node-gone"];
@@ -29,6 +31,12 @@ function textOf({ input }) {
   if ("line" in input) return input.line;
   return "text" in input.post ? asTyped(input.post.text) : "";
 }
+
+/** @type {(item: Item) => boolean} */
+const isCommand = ({ input }) => "line" in input && /^\/(?!\/)/.test(input.line);
+
+/** @type {(item: Item) => boolean} */
+const isNewMessage = (item) => ("line" in item.input ? !isCommand(item) : item.input.post.do === "reply");
 
 /**
  * Converts an item that a page of the 0.5 preview has stored.
@@ -125,6 +133,8 @@ export class Outbox {
   /** @type {Item[]} */
   #items;
   #isSending = false;
+  /** Whether the first item has been put off, so that the user may want to cancel. */
+  #isStalled = false;
 
   /**
    * @param {string} me
@@ -133,6 +143,7 @@ export class Outbox {
    * @param {(room: string, text: string) => boolean} chat.mayStore
    * @param {(room: string, text: string, thread?: string) => void} chat.giveBack
    * @param {(item: Item, output: Output) => void} chat.done
+   * @param {(item: Item, text: string) => void} chat.offerFile For a text that is too long, and has returned to its input.
    */
   constructor(me, partners, chat) {
     this.#tab = new Remembered(me, "sessionStorage");
@@ -205,8 +216,32 @@ export class Outbox {
     // An empty line takes the place of a secret. After a reload it fails, and so holds back what follows.
     const stored = this.#items.map((item) => (hasSecret(textOf(item)) ? { ...item, input: { line: "" } } : item));
     this.#tab.set("outbox", JSON.stringify(stored));
-    const waiting = this.#items.map(textOf).filter(Boolean).slice(-MAX_SHOWN);
-    byId("pending").replaceChildren(...waiting.map((text) => h("p", {}, "Sending: ", h("bdi", {}, text))));
+    const waiting = this.#items.filter(textOf).slice(-MAX_SHOWN);
+    const shown = [this.#isStalled, waiting.map(({ token }) => token)];
+    update(byId("pending"), shown, () => waiting.map((item) => this.#renderWaiting(item)));
+  }
+
+  /** @param {Item} item */
+  #renderWaiting(item) {
+    const cancel = button("Cancel", () => this.#cancel(item), { class: "link", "aria-label": "Cancel sending" });
+    const text = h("span", {}, "Sending: ", h("bdi", {}, textOf(item).slice(0, EXCERPT)));
+    return h("p", {}, text, this.#isStalled && cancel);
+  }
+
+  /** @param {Item} item */
+  #cancel(item) {
+    // A command may enter another room, for which the lines behind it were meant.
+    if (isCommand(item)) this.#finish(item, null);
+    else this.#giveBack([item]);
+    if (item.again) toast("The connection was lost on its way, so it may have been sent all the same.");
+  }
+
+  /** @param {Item[]} items */
+  #giveBack(items) {
+    this.#items = this.#items.filter((queued) => !items.includes(queued));
+    this.#changed();
+    for (const item of [...items].reverse())
+      this.#chat.giveBack(this.#partners.listed(item.room ?? "", item.partner), textOf(item), item.thread);
   }
 
   async #send() {
@@ -214,15 +249,24 @@ export class Outbox {
     this.#isSending = true;
     for (let item = this.#items[0]; item; item = this.#items[0]) {
       const output = await this.#attempt(item);
-      if (output === "later") await sleep(RETRY_MS);
-      else this.#finish(item, output);
+      this.#isStalled = output === "later";
+      if (output === "later") {
+        this.#changed();
+        await sleep(RETRY_MS);
+      } else if (output === "too-long") {
+        this.#finish(item, null);
+        this.#chat.offerFile(item, textOf(item));
+      } else {
+        this.#finish(item, output);
+      }
     }
+    this.#isStalled = false;
     this.#isSending = false;
   }
 
   /**
-   * Returns null if the item has failed or was cancelled, and "later" if it must be tried again.
-   * @type {(item: Item) => Promise<Output | null | "later">}
+   * Returns null if the item has failed or was cancelled, "later" if it must be tried again, and "too-long" for a message that is.
+   * @type {(item: Item) => Promise<Output | null | "later" | "too-long">}
    */
   async #attempt(item) {
     const { again } = item;
@@ -234,10 +278,10 @@ export class Outbox {
     } catch (error) {
       const code = error instanceof Problem ? error.code : "";
       if (UNCERTAIN.includes(code)) return "later";
+      if (code === "too-long" && isNewMessage(item)) return "too-long";
       if (code === "rebound") await this.#partners.refresh().catch(tryLater);
       // Only whoever types a command is told the names and commands to type next.
-      const isCommand = "line" in item.input && /^\/(?!\/)/.test(item.input.line);
-      errorToast(error instanceof Problem && !isCommand ? exactWords(error.notice) : messageOf(error));
+      errorToast(error instanceof Problem && !isCommand(item) ? exactWords(error.notice) : messageOf(error));
       // The program has refused it, so this attempt does not count.
       item.again = again;
       return code === "rate-limit" ? "later" : null;
@@ -250,12 +294,12 @@ export class Outbox {
     const holdsBack = !isDone || output.entered || output.left;
     // A post about a line is meant for that line's room, wherever the user goes.
     const isTyped = (/** @type {Item} */ { input }) => "line" in input || !("to" in input.post);
-    const isBehind = (/** @type {Item} */ queued) => holdsBack && queued.room === item.room && isTyped(queued);
+    const later = this.#items.slice(this.#items.indexOf(item) + 1);
+    const isBehind = (/** @type {Item} */ queued) =>
+      holdsBack && later.includes(queued) && queued.room === item.room && isTyped(queued);
     const returned = this.#items.filter((queued) => (queued === item ? !isDone : isBehind(queued)));
-    this.#items = this.#items.filter((queued) => queued !== item && !returned.includes(queued));
-    this.#changed();
-    const room = this.#partners.listed(item.room ?? "", item.partner);
-    for (const queued of returned.reverse()) this.#chat.giveBack(room, textOf(queued), queued.thread);
+    this.#items = this.#items.filter((queued) => queued !== item);
+    this.#giveBack(returned);
     if (output) this.#chat.done(item, output);
   }
 }

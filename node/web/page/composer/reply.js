@@ -12,12 +12,12 @@ function copyOf(id) {
   return copy;
 }
 
-/** Returns the elements for a `Composer`. They offer no files, because a file cannot be a reply. */
+/** Returns the elements for a `Composer`. */
 export function replyForm() {
   const attributes = { id: "thread-text", rows: 1, dir: "auto", placeholder: "Reply…", "aria-autocomplete": "list" };
   const input = h("textarea", { ...attributes, "aria-label": "Reply in the thread" });
   const context = copyOf("context");
   context.querySelector(".context-text")?.replaceChildren();
-  const row = h("div", { class: "row" }, input, copyOf("insert-emoji"), copyOf("send"));
+  const row = h("div", { class: "row" }, copyOf("attach"), input, copyOf("insert-emoji"), copyOf("send"));
   return { form: h("form", { class: "composer" }, context, row), input };
 }

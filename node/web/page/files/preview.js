@@ -1,5 +1,6 @@
 // The preview before sharing, because a file is easily dropped or pasted by mistake.
 
+import { isComposing } from "../composer/composer.js";
 import { call } from "../connection.js";
 import { openDialog } from "../dialogs.js";
 import { attempt, button, byteSize, errorToast, h } from "../dom.js";
@@ -8,6 +9,7 @@ import { roomLabel } from "../words.js";
 import { extensionOf, kindOf } from "./media.js";
 import { UncheckedPosition, audienceWarning, destination, upload } from "./send.js";
 
+/** @import { Accompaniment } from "../composer/composer.js" */
 /** @import { Reader } from "../transcript/line.js" */
 
 /** The program refuses more. Checked here, too, because a browser hides an answer that comes before the upload ends. */
@@ -47,7 +49,7 @@ class Preview {
   /** @type {Map<File, HTMLElement>} What has yet to be shared. */
   #files = new Map();
   #list = h("ul", { class: "previews" });
-  #caption = h("input", { dir: "auto", autofocus: true, autocomplete: "off" });
+  #caption = h("textarea", { dir: "auto", rows: 2, autofocus: true });
   #removesPosition = h("input", { type: "checkbox", checked: true });
   #position = h("label", {}, this.#removesPosition, " Remove the GPS position from photos and videos");
   #question = h("div", { class: "stack", hidden: true });
@@ -60,12 +62,22 @@ class Preview {
   #progress = h("progress", { hidden: true, "aria-label": "Upload" });
   #isSharing = false;
   #reader;
+  #accompaniment;
   #warning;
   #dialog;
 
-  /** @param {Reader} reader */
-  constructor(reader) {
+  /**
+   * @param {Reader} reader
+   * @param {Accompaniment} accompaniment
+   */
+  constructor(reader, accompaniment) {
     this.#reader = reader;
+    const staysInRoom = reader.isGuest && !!accompaniment.to;
+    this.#accompaniment = staysInRoom ? { ...accompaniment, to: undefined, isInThread: false } : accompaniment;
+    this.#caption.value = accompaniment.caption ?? "";
+    this.#caption.addEventListener("keydown", (event) => {
+      if (event.key === "Enter" && !event.shiftKey && !isComposing(event)) submit(event);
+    });
     this.#warning = audienceWarning(reader);
     // The program does so for a guest in any case.
     this.#removesPosition.disabled = reader.isGuest;
@@ -83,8 +95,8 @@ class Preview {
       "form",
       { class: "stack", submit },
       this.#list,
-      document.querySelector("#thread, #context[data-kind=reply]:not([hidden])") &&
-        h("p", { class: "banner" }, "Files go to the room, not to the thread: a file cannot be a reply."),
+      accompaniment.note && h("p", {}, accompaniment.note),
+      staysInRoom && h("p", { class: "banner" }, "A guest’s files go to the room, not to the thread."),
       this.#warning.banner,
       h("label", {}, "Caption", this.#caption),
       this.#position,
@@ -99,7 +111,9 @@ class Preview {
       this.#question,
       picker,
     );
-    this.#dialog = openDialog(`Share in ${roomLabel(reader.room)}`, form);
+    const place = this.#accompaniment.isInThread ? "this thread of " : "";
+    this.#dialog = openDialog(`Share in ${place}${roomLabel(reader.room)}`, form);
+    this.#caption.setSelectionRange(this.#caption.value.length, this.#caption.value.length);
     void attempt(this.#warning.refresh);
   }
 
@@ -212,8 +226,10 @@ class Preview {
   /** @type {(file: File, item: HTMLElement) => Promise<void>} */
   async #shareOne(file, item) {
     const caption = this.#caption.value;
+    const { to, sent } = this.#accompaniment;
     const query = {
       ...destination(this.#reader),
+      ...(to && { to }),
       caption,
       remove_position: String(this.#removesPosition.checked),
       check_position: String(isFromCamera(file) && !this.#agreed.has(file)),
@@ -228,6 +244,7 @@ class Preview {
     }
     // Only the first file has the caption.
     this.#caption.value = "";
+    if (this.#shared.length === 0) sent?.();
     this.#shared.push(file.name);
     this.#remove(file);
   }
@@ -235,9 +252,9 @@ class Preview {
 
 /**
  * Opens the preview with these files, or adds them to the open one.
- * @type {(reader: Reader, files: File[]) => void}
+ * @type {(reader: Reader, files: File[], accompaniment?: Accompaniment) => void}
  */
-export function offer(reader, files) {
-  if (!current?.isOpen) current = new Preview(reader);
+export function offer(reader, files, accompaniment = {}) {
+  if (!current?.isOpen) current = new Preview(reader, accompaniment);
   current.add(files);
 }

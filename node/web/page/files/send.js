@@ -48,6 +48,13 @@ function post(file, query, progress, signal) {
 
 /** @type {(file: File, query: Record<string, string>, progress: HTMLProgressElement, signal: AbortSignal) => Promise<void>} */
 export async function upload(file, query, progress, signal) {
+  // The request would only say that it has failed.
+  await file
+    .slice(0, 1)
+    .arrayBuffer()
+    .catch(() => {
+      throw new Error(`${file.name} cannot be read. It is a folder, or it was moved or changed since you chose it.`);
+    });
   const token = tokens.get(file) ?? String(crypto.getRandomValues(new BigUint64Array(1))[0]);
   tokens.set(file, token);
   for (let retries = RETRIES; ; retries--) {

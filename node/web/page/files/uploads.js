@@ -1,6 +1,7 @@
 // Where files come from: the picker, a drop, a paste and the microphone.
 
-import { attempt, button, byId, svg } from "../dom.js";
+import { composerAt } from "../composer/composer.js";
+import { attempt, button, byId, errorToast, svg } from "../dom.js";
 import { whyReadOnly } from "../teams/list.js";
 
 /** @import { Reader } from "../transcript/line.js" */
@@ -33,6 +34,18 @@ function pastedFiles(clipboard) {
   return meansFiles ? files : [];
 }
 
+/**
+ * Leaves out the folders, and says so. A browser lists them as files, which it then cannot read.
+ * @type {(files: File[], transfer: DataTransfer) => File[]}
+ */
+function withoutFolders(files, transfer) {
+  const entries = [...transfer.items].map((item) => item.webkitGetAsEntry());
+  const names = entries.flatMap((entry) => (entry?.isDirectory ? entry.name : []));
+  const folders = files.filter((file) => names.includes(file.name));
+  for (const { name } of folders) errorToast(`${name} is a folder. Share the files in it, or a ZIP file of it.`);
+  return files.filter((file) => !folders.includes(file));
+}
+
 /** @type {(reader: () => Reader) => Reader} */
 function requireWritableRoom(reader) {
   if (!reader().room) throw new Error("Open a room first.");
@@ -58,24 +71,37 @@ function offerRecording(reader) {
 export function acceptFiles(reader) {
   const picker = /** @type {HTMLInputElement} */ (byId("picker"));
   const chat = byId("chat");
-  /** @type {(event: Event, files: File[]) => void} */
-  const take = (event, files) => {
+  /** @type {EventTarget | null} The button that has opened the picker. */
+  let pickerOpener = null;
+  /** @type {(files: File[], place: EventTarget | null) => void} */
+  const take = (files, place) => {
     if (files.length === 0) return;
-    event.preventDefault();
+    const accompaniment = composerAt(place)?.accompaniment();
     void attempt(async () => {
       const target = requireWritableRoom(reader);
-      (await import("./preview.js")).offer(target, files);
+      (await import("./preview.js")).offer(target, files, accompaniment);
     });
   };
-  byId("attach").addEventListener("click", () => picker.click());
-  picker.addEventListener("change", (event) => {
-    take(event, [...(picker.files ?? [])]);
+  /** @type {(event: Event, files: File[], transfer: DataTransfer) => void} */
+  const takeTransferred = (event, files, transfer) => {
+    if (files.length === 0) return;
+    event.preventDefault();
+    take(withoutFolders(files, transfer), event.target);
+  };
+  document.addEventListener("click", ({ target }) => {
+    if (!(target instanceof Element) || !target.matches(".attach")) return;
+    pickerOpener = target;
+    picker.click();
+  });
+  picker.addEventListener("change", () => {
+    take([...(picker.files ?? [])], pickerOpener);
     picker.value = "";
   });
   document.addEventListener("paste", (event) => {
     const dialog = document.querySelector("dialog[open]");
     const isInOtherDialog = dialog && !dialog.querySelector(".previews");
-    if (event.clipboardData && !isInOtherDialog) take(event, pastedFiles(event.clipboardData));
+    const { clipboardData } = event;
+    if (clipboardData && !isInOtherDialog) takeTransferred(event, pastedFiles(clipboardData), clipboardData);
   });
   document.addEventListener("dragover", (event) => {
     if (!event.dataTransfer?.types.includes("Files")) return;
@@ -85,7 +111,8 @@ export function acceptFiles(reader) {
   document.addEventListener("dragleave", () => chat.classList.remove("dropping"));
   document.addEventListener("drop", (event) => {
     chat.classList.remove("dropping");
-    take(event, [...(event.dataTransfer?.files ?? [])]);
+    const { dataTransfer } = event;
+    if (dataTransfer) takeTransferred(event, [...dataTransfer.files], dataTransfer);
   });
   offerRecording(reader);
 }

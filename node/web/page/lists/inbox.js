@@ -1,17 +1,18 @@
 // The inbox in the panel: invitations, requests, and the messages and threads of all rooms that concern the user.
 
+import { isConversation } from "../attention/inbox.js";
 import { canAskToNotify } from "../attention/notify.js";
 import { call } from "../connection.js";
 import { button, h, update } from "../dom.js";
 import { renderWaiting } from "../people/waiting.js";
 import { textOf } from "../sender.js";
 import { followTeams } from "../teams/list.js";
-import { roomLabel, roomTitles } from "../words.js";
+import { isGroup, roomLabel, roomTitles } from "../words.js";
 import { emptyList, renderHit } from "./hits.js";
 import { openPanel } from "./panel.js";
 
 /** @import { Chat } from "../chat.js" */
-/** @import { InboxCard } from "../types.js" */
+/** @import { Card } from "../attention/inbox.js" */
 
 const REASONS = {
   direct: "Direct message",
@@ -24,7 +25,7 @@ const REASONS = {
 
 /**
  * Says which thread a card stands for.
- * @type {(card: InboxCard) => HTMLElement}
+ * @type {(card: Card) => HTMLElement}
  */
 function renderSubject({ root, unread }) {
   const news = unread === 1 ? "1 new reply" : `${unread} new replies`;
@@ -33,20 +34,32 @@ function renderSubject({ root, unread }) {
   return h("small", { class: "subject" }, unread ? news : "In reply", " to ", h("bdi", {}, subject || fallback));
 }
 
-/** @type {(chat: Chat, card: InboxCard, back: () => unknown) => HTMLElement} */
+/** @type {(card: Card) => string} */
+function reasonOf({ room, thread, line, mention, has_mention }) {
+  if (isGroup(room)) return "Group message";
+  if (isConversation(room)) return REASONS.direct;
+  const concern = thread && has_mention ? "mention" : (mention ?? line).concern;
+  return REASONS[concern ?? (thread ? "thread" : "mention")];
+}
+
+/** @type {(chat: Chat, card: Card, back: () => unknown) => HTMLElement} */
 function renderCard(chat, card, back) {
   const { room, thread, unread } = card;
-  const line = card.mention ?? card.line;
-  const toggle = () => call("card-mark", { room, key: line.key, thread, unread: !unread });
+  const standsForRoom = isConversation(room);
+  const line = standsForRoom ? card.line : (card.mention ?? card.line);
+  const markUnread = () =>
+    call("card-mark", { room, key: line.key, thread: standsForRoom ? null : thread, unread: true });
+  const toggle = () => (unread ? chat.inbox.markRead(card) : markUnread());
   const go = async () => {
-    await chat.jump(room, line.key, back);
-    // A thread is read as far as the user scrolls.
-    if (unread && !thread) await toggle();
+    // A conversation and a thread are read as far as the user scrolls.
+    const [firstUnread] = card.parts.flatMap((part) => (part.unread > 0 ? part.line.key : [])).sort();
+    const key = standsForRoom ? (firstUnread ?? line.key) : line.key;
+    await chat.jump(room, key, back);
+    if (unread && !thread && !standsForRoom) await toggle();
   };
-  const concern = thread && card.has_mention ? "mention" : line.concern;
-  const reason = REASONS[concern ?? (thread ? "thread" : "mention")];
-  const hit = renderHit({ room, line }, go, `${reason} · ${roomLabel(room)}`);
-  if (thread) hit.append(renderSubject(card));
+  const hit = renderHit({ room, line }, go, `${reasonOf(card)} · ${roomLabel(room)}`);
+  if (standsForRoom && unread > 1) hit.append(h("small", { class: "subject" }, `${unread} new messages`));
+  if (thread && !standsForRoom) hit.append(renderSubject(card));
   const label = unread ? "Mark as read" : "Mark as unread";
   return h(
     "li",
@@ -76,7 +89,7 @@ export function showInbox(chat, { wantsMentions = false } = {}) {
     if (!wantsMentions) return inbox.cards;
     return inbox.mentions ?? inbox.cards.filter((card) => card.has_mention);
   };
-  /** @type {(title: string, cards: InboxCard[], tool?: Node | false) => Node[]} */
+  /** @type {(title: string, cards: Card[], tool?: Node | false) => Node[]} */
   const section = (title, cards, tool) => {
     const rows = cards.map((card) => renderCard(chat, card, showAgain));
     return rows.length ? [h("div", { class: "between" }, h("h3", {}, title), tool), h("ul", {}, ...rows)] : [];
@@ -96,7 +109,7 @@ export function showInbox(chat, { wantsMentions = false } = {}) {
             "Unread",
             listed().filter((card) => card.unread > 0),
             // It would also mark what the filter hides.
-            !wantsMentions && button("Mark all as read", () => call("inbox-read"), { class: "link" }),
+            !wantsMentions && button("Mark all as read", () => inbox.markAllRead(), { class: "link" }),
           ),
           ...section(
             "Read",

@@ -2,6 +2,7 @@
 
 import { ask, confirm } from "../dialogs.js";
 import { byId, h } from "../dom.js";
+import { needsName } from "./own-name.js";
 
 /** @import { Command } from "../buttons.js" */
 
@@ -17,6 +18,23 @@ export function rename({ nick, isGuest }, command) {
   const input = /** @type {HTMLInputElement} */ (byId("dialog").querySelector("input"));
   input.value = nick ?? "";
   input.select();
+}
+
+/**
+ * Asks for a name if colleagues would otherwise see none. Returns false if the user cancels.
+ * @type {(command: Command) => Promise<boolean>}
+ */
+export async function ensureName(command) {
+  if (!(await needsName())) return true;
+  return new Promise((resolve) => {
+    /** @param {string} name */
+    const rename = async (name) => {
+      await command({ do: "rename", name });
+      resolve(true);
+    };
+    const { closed } = ask("Your name", "The name that your team sees", { Continue: rename });
+    closed.addEventListener("abort", () => resolve(false));
+  });
 }
 
 /** @type {(me: string) => void} */

@@ -14,6 +14,7 @@ import { LIFETIMES, fullLabel, isGroup, privateRooms, roomLabel, roomTitle, with
  * @property {string} label The text of its button.
  * @property {string} note
  * @property {HTMLElement[]} fields The further fields that apply.
+ * @property {HTMLElement[]} [rareFields] Those that are folded away.
  * @property {HTMLElement} [option] A checkbox that changes the plan.
  * @property {Button} button
  * @property {string} [refusal] Why the form cannot be sent.
@@ -94,7 +95,8 @@ function wholeTeam(team, rooms, lifetime) {
       label: CREATE,
       note: name ? `It will be called ${withoutPrefix(name)}.` : "",
       refusal: refusalOfOtherTeam(typed, team),
-      fields: [lifetime.element, history.element],
+      fields: [],
+      rareFields: [lifetime.element, history.element],
       option: ofNamesake && option,
       button: { do: "create_team_room", name, from: history.room(), keep: lifetime.value() },
     };
@@ -107,7 +109,7 @@ function chosenColleagues(team, me, lifetime) {
   const colleagues = team.members.filter(({ author }) => author !== me);
   const picker = new PeoplePicker("Find colleagues", colleagues);
   picker.tickOnEnter();
-  const fields = colleagues.length > 0 ? [picker.element, lifetime.element] : [lifetime.element];
+  const fields = colleagues.length > 0 ? [picker.element] : [];
   const prefix = `${team.name}/`;
   /** @type {Audience["plan"]} */
   const plan = (typed) => {
@@ -127,6 +129,7 @@ function chosenColleagues(team, me, lifetime) {
       note: "Anybody in it can add colleagues, who then get all its messages.",
       refusal: refusalOfOtherTeam(typed, team),
       fields,
+      rareFields: [lifetime.element],
       button: { do: "create_private_team_room", name, keep: lifetime.value(), authors: picker.chosen },
     };
   };
@@ -142,12 +145,13 @@ function chosenColleagues(team, me, lifetime) {
 /** @type {(lifetime: LifetimeField) => Audience} */
 function invitedPeople(lifetime) {
   const relay = textInput({ id: "via", placeholder: relayPlaceholder() });
-  const fields = [lifetime.element, h("label", {}, "Relay address (optional, to chat over the internet)", relay)];
+  const rareFields = [lifetime.element, h("label", {}, "Relay address (optional, to chat over the internet)", relay)];
   /** @type {Audience["plan"]} */
   const plan = (name) => ({
     label: CREATE,
     note: "A private room. It belongs to no team.",
-    fields,
+    fields: [],
+    rareFields,
     // Mail breaks long lines.
     button: { do: "create_private", name, keep: lifetime.value(), relay: relay.value.replace(/\s/g, "") || null },
   });

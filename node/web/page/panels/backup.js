@@ -33,3 +33,9 @@ export function showBackup() {
   const start = button("Save to Downloads", save, { class: "primary" });
   const { closed } = openDialog("Make a backup", h("p", {}, CONTENT), h("p", {}, WARNING), status, h("div", {}, start));
 }
+
+/** For the owner of a team that no backup has. */
+export function backupReminder() {
+  const text = h("span", {}, "You own a team. If this computer is lost, nobody can reset your access.");
+  return h("p", { id: "backup-reminder", class: "banner between" }, text, button("Make a backup", showBackup));
+}

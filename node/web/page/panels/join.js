@@ -4,7 +4,7 @@ import { hasSecret } from "../composer/drafts.js";
 import { call, tryLater } from "../connection.js";
 import { openDialog } from "../dialogs.js";
 import { attempt, button, h, sleep, update } from "../dom.js";
-import { textInput } from "../teams/fields.js";
+import { moreOptions, textInput } from "../teams/fields.js";
 import { findTeam, hasEarlierSuffix, loadTeams, teamNameOf } from "../teams/list.js";
 import { fullLabel } from "../words.js";
 import { firstAudienceId, listAudiences } from "./audiences.js";
@@ -61,6 +61,8 @@ function roomForm(chat, firstId, done) {
   const note = h("small");
   const option = h("div", { class: "choices" });
   const fields = h("div", { class: "stack" });
+  const rareFields = h("div", { class: "stack" });
+  const more = moreOptions(rareFields);
   const send = h("button", { class: "primary" });
 
   const typed = () => input.value.trim();
@@ -86,6 +88,8 @@ function roomForm(chat, firstId, done) {
     option.hidden = !plan.option;
     fields.replaceChildren(...plan.fields);
     fields.hidden = plan.fields.length === 0;
+    rareFields.replaceChildren(...(plan.rareFields ?? []));
+    more.hidden = !plan.rareFields;
     send.textContent = plan.label;
     const lacksName = "name" in plan.button && !plan.button.name;
     input.setCustomValidity(lacksName ? "A name needs a letter or a digit." : (plan.refusal ?? ""));
@@ -109,7 +113,7 @@ function roomForm(chat, firstId, done) {
   option.addEventListener("input", draw);
   draw();
   const name = h("label", {}, "Room name, or an invitation", input);
-  return h("form", { class: "stack", submit }, name, question, note, option, fields, h("div", {}, send));
+  return h("form", { class: "stack", submit }, name, question, note, option, fields, more, h("div", {}, send));
 }
 
 /** @type {(chat: Chat, section: HTMLElement, done: () => void) => Promise<void>} */

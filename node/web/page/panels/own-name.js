@@ -49,6 +49,9 @@ export function showTakenName({ me, guest }, room, members) {
   };
 }
 
+/** Whether the user has no name, and the system offers none. */
+export const needsName = async () => isNameless && (await offered) === "";
+
 async function announce() {
   offered ??= call("offered-name");
   const login = await offered.catch((error) => {

@@ -4,9 +4,11 @@ import { canAskToNotify, canNotify, hasSound, switchSound } from "../attention/n
 import { call, tryLater } from "../connection.js";
 import { openDialog, whileOpen } from "../dialogs.js";
 import { button, h, sleep, update } from "../dom.js";
+import { needsBackup } from "../teams/list.js";
 import { switchTheme } from "../theme.js";
 import { roomTitle } from "../words.js";
 import { rename, signOut } from "./account.js";
+import { backupReminder } from "./backup.js";
 import { DesktopSection } from "./desktop.js";
 
 /** @import { Chat } from "../chat.js" */
@@ -99,33 +101,38 @@ export async function showSettings(chat) {
   const toggle = (label, isOn, change) =>
     row(label, switcher("", change, { class: "toggle", "aria-label": label, "aria-pressed": String(isOn) }));
   const draw = () =>
-    update(content, [reader.nick, blocked, hasSound(), canNotify(), canAskToNotify(), typing.isOff], () => [
-      section(
-        "You",
-        row(
-          reader.nick ?? "No name yet",
-          button("Change your name", () => rename(reader, chat.command)),
-        ),
-        row("Appearance", button("Light or dark", switchTheme)),
-        toggle("Typing indicators", !typing.isOff, () => typing.toggle()),
-        reader.isGuest &&
+    update(
+      content,
+      [reader.nick, blocked, hasSound(), canNotify(), canAskToNotify(), typing.isOff, needsBackup()],
+      () => [
+        ...(needsBackup() ? [backupReminder()] : []),
+        section(
+          "You",
           row(
-            "Leave this chat",
-            button("Sign out", () => signOut(chat.me)),
+            reader.nick ?? "No name yet",
+            button("Change your name", () => rename(reader, chat.command)),
           ),
-      ),
-      section(
-        "Notifications",
-        row(
-          "In this browser",
-          canAskToNotify()
-            ? switcher("Turn on notifications", () => Notification.requestPermission())
-            : h("span", { class: "dim" }, notificationStatus()),
+          row("Appearance", button("Light or dark", switchTheme)),
+          toggle("Typing indicators", !typing.isOff, () => typing.toggle()),
+          reader.isGuest &&
+            row(
+              "Leave this chat",
+              button("Sign out", () => signOut(chat.me)),
+            ),
         ),
-        toggle("Sound", hasSound(), switchSound),
-      ),
-      ...(reader.isGuest ? [] : [desktop.element, ...ownerSections(chat, blocked)]),
-    ]);
+        section(
+          "Notifications",
+          row(
+            "In this browser",
+            canAskToNotify()
+              ? switcher("Turn on notifications", () => Notification.requestPermission())
+              : h("span", { class: "dim" }, notificationStatus()),
+          ),
+          toggle("Sound", hasSound(), switchSound),
+        ),
+        ...(reader.isGuest ? [] : [desktop.element, ...ownerSections(chat, blocked)]),
+      ],
+    );
   draw();
   // A section that appears late would move the buttons under the pointer.
   if (!reader.isGuest) await Promise.race([desktop.refresh().catch(tryLater), sleep(1000)]);

@@ -16,12 +16,14 @@ const SECTIONS = { public: "Rooms", private: "Private rooms", direct: "Direct me
  * Returns the rooms in the sidebar's order. A silenced one counts only what concerns the user.
  * @param {Chat} chat
  */
-export function listedRooms({ rooms, room: current, positions }) {
+export function listedRooms({ rooms, room: current, positions, inbox }) {
   const listed = rooms.filter((room) => room.name === current || isListed(room));
   const entries = listed.map((room) => {
     const { name, notify } = room;
     const kind = isGroup(name) ? "direct" : room.kind;
-    const { unread = 0, mentions = 0 } = positions.known.get(name) ?? {};
+    const { unread = 0, mentions: afterPosition = 0 } = positions.known.get(name) ?? {};
+    // What was marked as read in the inbox is no longer red.
+    const mentions = Math.min(afterPosition, inbox.unreadIn(name) ?? Infinity);
     const isSilent = notify === "none";
     // Teams come before all other sections.
     const section = shownTeamOf(name) ? -1 : Object.keys(SECTIONS).indexOf(kind);
@@ -41,6 +43,18 @@ export function badge({ count, mentions }) {
   return h("span", { class: mentions ? "count mention" : "count" }, shownCount(mentions || count), spoken);
 }
 
+/** @type {(room: string, kind: string) => SVGElement} */
+function signOf(room, kind) {
+  if (isGroup(room)) return symbol("group");
+  return lockOf(room) || symbol(kind === "direct" ? "person" : "room");
+}
+
+/**
+ * Each name is cut on its own, so that groups with the same first person differ.
+ * @type {(title: string) => HTMLElement[]}
+ */
+const namesIn = (title) => (title.match(/.+?(, |$)/g) ?? []).map((name) => h("span", { class: "name" }, name));
+
 /** @type {(team: import("../types.js").Team) => string} */
 function teamLabel({ role, joining }) {
   if (role) return "Team ›";
@@ -50,10 +64,11 @@ function teamLabel({ role, joining }) {
 /** @type {(chat: Chat, partners: {authorOf(room: string): string | null | undefined}) => void} */
 export function showRooms(chat, partners) {
   const { rooms, room: current, positions, openTeam } = chat;
-  const entries = listedRooms(chat).map((room) => ({
+  const all = listedRooms(chat).map((room) => ({
     ...room,
     hasDraft: room.name !== current && chat.drafts.hasAny(room.name),
   }));
+  const entries = all.filter(({ name, hasDraft }) => name === current || hasDraft || !chat.lobby.isUnused(name, rooms));
   const archived = teams.flatMap((team) => team.archived);
   const teamsWithMore = closedRooms(rooms).map(teamNameOf);
   const writable = teams.flatMap((team) => team.rooms).filter((name) => !whyReadOnly(name));
@@ -73,12 +88,15 @@ export function showRooms(chat, partners) {
 
     // The heading above it says the rest, except to a screen reader.
     const title = roomTitle(name);
-    const label = [title, shown !== title && h("span", { class: "unseen" }, shown.slice(title.length))];
+    const label = [
+      ...(isGroup(name) ? namesIn(title) : [title]),
+      shown !== title && h("span", { class: "unseen" }, shown.slice(title.length)),
+    ];
     const state = archived.includes(name) ? "archived" : isSilent && "silent";
     const words = [departures.get(name), state].filter(Boolean).join(" · ");
     const mark = words !== "" && h("small", {}, words);
-    const sign = lockOf(name) || symbol(kind === "direct" ? "person" : "room");
-    const parts = [h("bdi", {}, ...label), sign, mark, hasDraft && symbol("draft"), badge({ count, mentions })];
+    const text = h("bdi", { class: isGroup(name) && "names" }, ...label);
+    const parts = [text, signOf(name, kind), mark, hasDraft && symbol("draft"), badge({ count, mentions })];
     return h("li", {}, h("button", attributes, ...parts));
   };
   const group = (/** @type {string} */ team) => {
@@ -111,7 +129,6 @@ export function showRooms(chat, partners) {
   document.title = `${countPrefix}${roomPrefix}DistributedChat`;
   const here = positions.known.get(current)?.unread ?? 0;
   const hasOthers = entries.some(({ name, count }) => count > 0 && name !== current);
-  byId("next-unread").hidden = !hasOthers;
   byId("show-sidebar").classList.toggle("has-unread", hasOthers || chat.inbox.unread > 0);
   byId("show-sidebar").classList.toggle("has-mention", chat.inbox.unread > 0);
   byId("unread-below").textContent = here ? shownCount(here) : "";

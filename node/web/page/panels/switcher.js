@@ -9,13 +9,15 @@ import { lockOf } from "../teams/lock.js";
 import { isGroup, personName, privateRooms, roomLabel, shortKey } from "../words.js";
 import { badge, listedRooms } from "./sidebar.js";
 
-/** @typedef {{name: string, label?: string, mark?: import("../dom.js").Child, detail?: import("../dom.js").Child, go: () => unknown}} Destination */
+/** @typedef {{name: string, label?: string, isGroup?: boolean, mark?: import("../dom.js").Child, detail?: import("../dom.js").Child, go: () => unknown}} Destination */
 
 /** This many matches fit without scrolling. */
 const SHOWN = 10;
 
 /** @type {(place: Destination, wanted: string) => number} */
-function rank({ name, label = name }, wanted) {
+function rank({ name, label = name, isGroup }, wanted) {
+  // A name means the person before any group that they are in.
+  if (isGroup && wanted) return 3;
   const parts = [name, label].flatMap((whole) => [whole, whole.slice(whole.indexOf("/") + 1)]).map(folded);
   if (parts.includes(wanted)) return 0;
   if (parts.some((part) => part.startsWith(wanted))) return 1;
@@ -33,7 +35,8 @@ export async function showSwitcher(chat) {
     .map((room) => ({
       // The digits in the name of a private room would match by chance.
       name: privateRooms.has(room.name) ? room.shown : room.name,
-      mark: lockOf(room.name),
+      isGroup: isGroup(room.name),
+      mark: isGroup(room.name) ? h("small", {}, "group message") : lockOf(room.name),
       label: roomLabel(room.name),
       detail: badge(room),
       go: () => chat.open(room.name),
@@ -44,7 +47,7 @@ export async function showSwitcher(chat) {
   }
   for (const { name: room } of chat.rooms.filter(({ name, closed }) => closed && isGroup(name) && name !== chat.room)) {
     const detail = h("small", {}, "group message");
-    places.push({ name: roomLabel(room), detail, go: () => chat.command({ do: "join", room }) });
+    places.push({ name: roomLabel(room), isGroup: true, detail, go: () => chat.command({ do: "join", room }) });
   }
   for (const name of ["Inbox", "Settings"]) places.push({ name, go: () => byId(`show-${name.toLowerCase()}`).click() });
 
@@ -94,6 +97,11 @@ export async function showSwitcher(chat) {
     input.setAttribute("aria-expanded", String(!list.hidden));
     input.setAttribute("aria-activedescendant", list.children[active]?.id ?? "");
   };
+  const goToActive = async () => {
+    // The person may not be listed yet.
+    if (active === 0 && found[0]?.isGroup) await peopleListed;
+    go(found[active]);
+  };
   input.addEventListener("input", () => {
     active = 0;
     draw();
@@ -104,18 +112,22 @@ export async function showSwitcher(chat) {
     if (step) {
       active = (active + step + found.length) % found.length;
       draw();
-    } else if (event.key === "Enter") go(found[active]);
+    } else if (event.key === "Enter") void attempt(goToActive);
     else return;
     event.preventDefault();
   });
   draw();
   const { close } = openDialog("Go to", input, h("div", { class: "places" }, list, none));
 
-  for (const { author, nick, note, showsKey } of await knownPeople(chat.rooms)) {
-    const name = personName({ author, nick });
-    const facts = ["direct message", note, showsKey && shortKey(author)];
-    const detail = h("small", {}, facts.filter(Boolean).join(" · "));
-    if (author !== chat.me) places.push({ name, detail, go: () => chat.command({ do: "message", author }) });
-  }
-  draw();
+  const listPeople = async () => {
+    for (const { author, nick, note, showsKey } of await knownPeople(chat.rooms)) {
+      const name = personName({ author, nick });
+      const facts = ["direct message", note, showsKey && shortKey(author)];
+      const detail = h("small", {}, facts.filter(Boolean).join(" · "));
+      if (author !== chat.me) places.push({ name, detail, go: () => chat.command({ do: "message", author }) });
+    }
+    draw();
+  };
+  const peopleListed = listPeople();
+  await peopleListed;
 }

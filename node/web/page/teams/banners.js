@@ -1,7 +1,7 @@
 // What the chat itself shows of teams: alerts, results, and why a room has no input.
 
 import { button, byId, h, update } from "../dom.js";
-import { teamNameOf, teams, whyReadOnly } from "./list.js";
+import { needsBackup, teamNameOf, teams, whyReadOnly } from "./list.js";
 
 /** @import { OpenTeam } from "./dialog.js" */
 
@@ -30,6 +30,14 @@ export function keepResult(text) {
   element.scrollIntoView({ block: "nearest" });
 }
 
+/**
+ * Shows the notices of one command as one result.
+ * @type {(texts: string[]) => void}
+ */
+export function keepResults(texts) {
+  if (texts.length > 0) keepResult(texts.join("\n"));
+}
+
 /** @type {(room: string, openTeam: OpenTeam) => void} */
 export function showTeamBanners(room, openTeam) {
   const why = whyReadOnly(room);
@@ -37,7 +45,7 @@ export function showTeamBanners(room, openTeam) {
   update(byId("read-only"), [room, why], () =>
     why ? [h("bdi", {}, why), button("Show the team", () => openTeam(teamNameOf(room) ?? "", "Rooms"))] : [],
   );
-  byId("backup-reminder").hidden = !teams.some((team) => team.needs_backup);
+  byId("backup-due").hidden = !needsBackup();
   const alerts = teams
     .flatMap(({ name, alerts }) => alerts.map((alert) => ({ name, text: `${name}: ${alert}.` })))
     .filter(({ text }) => !dismissed.has(text));

@@ -5,7 +5,7 @@ import { Problem, tryLater } from "../connection.js";
 import { choose, openDialog } from "../dialogs.js";
 import { h, messageOf } from "../dom.js";
 import { exactWords } from "../notices.js";
-import { keepResult } from "./banners.js";
+import { keepResults } from "./banners.js";
 import { followTeams, loadTeams } from "./list.js";
 
 /** @import { Chat } from "../chat.js" */
@@ -47,9 +47,9 @@ export class CommandDialog {
 
   /** @type {(texts: string[], options?: {isError?: boolean}) => void} */
   tell(texts, { isError = false } = {}) {
-    if (!this.isOpen) return texts.forEach(keepResult);
-    const card = (/** @type {string} */ text) => h("p", { class: isError ? "card error" : "card" }, text);
-    this.#results.replaceChildren(...texts.map(card));
+    if (!this.isOpen) return keepResults(texts);
+    const card = h("div", { class: isError ? "card error" : "card" }, ...texts.map((text) => h("p", {}, text)));
+    this.#results.replaceChildren(...(texts.length ? [card] : []));
     if (texts.length) this.#results.scrollIntoView({ block: "nearest" });
   }
 

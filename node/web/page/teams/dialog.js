@@ -1,6 +1,7 @@
 // The dialog of one team. Its lists follow the team, while its forms keep what the user has typed.
 
 import { button, h, update } from "../dom.js";
+import { backupReminder } from "../panels/backup.js";
 import { capitalized } from "../words.js";
 import { CommandDialog } from "./command-dialog.js";
 import { invitationsTab } from "./invitations.js";
@@ -52,9 +53,10 @@ export async function showTeam(chat, name, wanted = "Members") {
         },
         { "aria-current": title === current && "true" },
       );
-    update(head, [team.standing, team.alerts, titles, current], () => [
+    update(head, [team.standing, team.alerts, team.needs_backup, titles, current], () => [
       h("p", { class: team.role ? "dim" : "banner" }, `${capitalized(team.standing)}.`),
       ...team.alerts.map((alert) => h("p", { class: "banner" }, `${alert}.`)),
+      ...(team.needs_backup ? [backupReminder()] : []),
       h("div", { class: "tabs", hidden: titles.length === 1 }, ...titles.map(chooser)),
     ]);
     for (const { title, element, show } of tabs) {

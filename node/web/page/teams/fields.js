@@ -30,6 +30,17 @@ export const form = (label, action, ...fields) =>
     h("div", {}, h("button", { class: "primary" }, label)),
   );
 
+/**
+ * Folds away the fields that few people need.
+ * @type {(...fields: Child[]) => HTMLElement}
+ */
+export function moreOptions(...fields) {
+  const details = h("details", {}, h("summary", {}, "More options"), h("div", { class: "stack" }, ...fields));
+  // A browser cannot point at a wrong value that is folded away.
+  details.addEventListener("invalid", () => (details.open = true), { capture: true });
+  return details;
+}
+
 /** @type {(about: Child[], ...buttons: Child[]) => HTMLElement} */
 export const row = (about, ...buttons) =>
   h("li", { class: "between" }, h("div", {}, ...about), h("div", { class: "buttons" }, ...buttons));
@@ -68,7 +79,7 @@ const isTeamName = (text) => teams.some(({ name }) => name === text.toLowerCase(
 
 /** @type {() => string} */
 export const relayPlaceholder = () =>
-  teams.some(({ role, relay }) => role && relay) ? "HOST:PORT:CODE, or a team's name" : "HOST:PORT:CODE";
+  teams.some(({ role, relay }) => role && relay) ? "Paste the address, or type a team’s name" : "Paste the address";
 
 /** @type {(label: string, options: {required: boolean}) => {element: HTMLElement, address: () => string}} */
 export function relayField(label, { required }) {

@@ -1,6 +1,7 @@
 // The user's teams, as the program has last listed them.
 
 import { call, tryLater } from "../connection.js";
+import { folded } from "../dom.js";
 import { awaitsTitle, isGroup, privateRooms, roomTitles, wholeTeamRooms } from "../words.js";
 
 /** @import { Room, Team } from "../types.js" */
@@ -10,6 +11,27 @@ export const teams = [];
 const changes = new EventTarget();
 let asked = 0;
 let answered = 0;
+
+/** @type {(name: string) => string} */
+const firstWord = (name) => name.split(" ", 1).join("");
+
+/**
+ * Calls a group by first names, so that all are seen. A first name that two colleagues share stays whole.
+ * @param {Team} team
+ */
+function shortenGroupTitles({ members, private_rooms }) {
+  const nicks = members.map(({ nick }) => nick);
+  /** @type {(name: string) => string} */
+  const shortened = (name) => {
+    const namesakes = nicks.filter((nick) => folded(firstWord(nick)) === folded(firstWord(name)));
+    const isOnlyOne = namesakes.length === 1 && namesakes[0] === name;
+    return isOnlyOne ? firstWord(name) : name;
+  };
+  for (const { name } of private_rooms.filter(({ group }) => group)) {
+    const names = roomTitles.get(name)?.split(", ") ?? [];
+    if (names.length > 1) roomTitles.set(name, names.map(shortened).join(", "));
+  }
+}
 
 export async function loadTeams() {
   asked++;
@@ -22,6 +44,7 @@ export async function loadTeams() {
   for (const [room, title] of teams.flatMap((team) => team.titles)) roomTitles.set(room, title);
   privateRooms.clear();
   for (const room of teams.flatMap((team) => team.private_rooms)) privateRooms.set(room.name, room);
+  for (const team of teams) shortenGroupTitles(team);
   wholeTeamRooms.clear();
   for (const room of teams.flatMap((team) => team.rooms)) wholeTeamRooms.add(room);
   answered = number;
@@ -53,6 +76,8 @@ export const shownTeamOf = (room) => (isGroup(room) ? undefined : teamNameOf(roo
 
 /** @type {(name: string | undefined) => Team | undefined} */
 export const findTeam = (name) => teams.find((team) => team.name === name);
+
+export const needsBackup = () => teams.some((team) => team.needs_backup);
 
 /** @type {(author: string) => boolean} */
 export const isColleague = (author) => teams.some(({ members }) => members.some((member) => member.author === author));

@@ -64,7 +64,6 @@ export function membersTab(dialog, name) {
       action("Message", { do: "message", author }),
       owns && role === "member" && action("Make admin", { do: "make_admin", team: name, author, admin: true }),
       owns && role === "admin" && action("Remove as admin", { do: "make_admin", team: name, author, admin: false }),
-      owns && action("Make owner", { do: "make_owner", team: name, author }),
       (owns || (isAdmin(team) && role === "member")) &&
         action("Remove", { do: "remove_from_team", team: name, author }),
     );

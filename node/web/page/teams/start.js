@@ -2,8 +2,9 @@
 
 import { hasSecret } from "../composer/drafts.js";
 import { h } from "../dom.js";
+import { ensureName } from "../panels/account.js";
 import { CommandDialog } from "./command-dialog.js";
-import { form, historyField, nameField, relayField, textInput } from "./fields.js";
+import { form, historyField, moreOptions, nameField, relayField, textInput } from "./fields.js";
 import { teams } from "./list.js";
 
 /** @import { Chat } from "../chat.js" */
@@ -29,13 +30,15 @@ function joiningDialog(chat, title) {
  * @type {(chat: Chat, invitation: string) => Promise<void>}
  */
 export async function joinTeam(chat, invitation) {
+  if (!(await ensureName(chat.command))) return;
   const dialog = joiningDialog(chat, "Join a team");
   dialog.open();
   await dialog.run({ do: "accept", invitation }, JOINING);
 }
 
 /** @param {Chat} chat */
-export function showStart(chat) {
+export async function showStart(chat) {
+  if (!(await ensureName(chat.command))) return;
   const dialog = joiningDialog(chat, "Join or create a team");
   const invitation = textInput({ required: true });
   // The program would take any other text for a person's name.
@@ -61,7 +64,7 @@ export function showStart(chat) {
     ),
     form("Join the team", join, h("label", {}, "Your invitation", invitation)),
     h("h3", {}, "A new team"),
-    form("Create the team", create, team.element, history.element, relay.element),
+    form("Create the team", create, team.element, moreOptions(history.element, relay.element)),
   );
   dialog.open();
 }

@@ -13,13 +13,14 @@ use distchat_client::features::files::photo::{PositionFilter, unchecked_warning}
 use distchat_client::features::files::{blocking, secrets};
 use distchat_client::rpc::{Bytes, Problem, Room, UPLOAD_PART};
 use distchat_node::{AuthorId, FileError, RoomName};
-use futures::StreamExt;
+use futures::{StreamExt, TryFutureExt};
 use serde::Deserialize;
 use tokio::sync::OnceCell;
 
 pub(super) use self::download::download;
-use super::access::{Site, User};
+use super::access::{Site, User, forbidden};
 use super::guests::MAX_UPLOAD;
+use super::lines::HexKey;
 use super::lock;
 use super::submit::check_partner;
 
@@ -44,6 +45,8 @@ pub(super) struct UploadQuery {
     token: Option<u64>,
     /// Whom the user has meant by a conversation's alias.
     partner: Option<AuthorId>,
+    /// The line that the file answers. Only for the owner.
+    to: Option<HexKey>,
 }
 
 /// The newest uploads that have a token.
@@ -75,15 +78,19 @@ impl Uploads {
 pub(super) async fn upload(
     State(site): State<Site>,
     user: User,
-    Query(UploadQuery { room, name, caption, remove_position, check_position, token, partner }): Query<UploadQuery>,
+    Query(query): Query<UploadQuery>,
     headers: HeaderMap,
     body: Body,
 ) -> Result<StatusCode, Problem> {
+    let UploadQuery { room, name, caption, remove_position, check_position, token, partner, to } = query;
     let room = user.room(&site.web, &room)?;
     // HTTP ends the body at this length, so no more than the checked size can arrive.
     let size = headers.get(header::CONTENT_LENGTH).and_then(|length| length.to_str().ok()?.parse().ok());
     let size: u64 = size.ok_or_else(|| Problem::new("usage", "an upload needs a Content-Length"))?;
     if let Some(guest) = user.guest() {
+        if to.is_some() {
+            return Err(forbidden());
+        }
         if size > MAX_UPLOAD {
             return Err(FileError::TooLarge(MAX_UPLOAD).into());
         }
@@ -117,14 +124,20 @@ pub(super) async fn upload(
             room.client().drop_upload(upload).await?;
             return Err(problem);
         }
-        share_once(&room, &user, upload, &shared).await
+        share_once(&room, &user, upload, to, &shared).await
     });
     sharing.await.map_err(|error| Problem::new("crashed", error.to_string()))??;
     Ok(StatusCode::NO_CONTENT)
 }
 
 /// Shares a complete upload, or drops it if another attempt has set `shared`.
-async fn share_once(room: &Room, user: &User, upload: u32, shared: &OnceCell<()>) -> Result<(), Problem> {
+async fn share_once(
+    room: &Room,
+    user: &User,
+    upload: u32,
+    to: Option<HexKey>,
+    shared: &OnceCell<()>,
+) -> Result<(), Problem> {
     if user.guest().is_none() {
         distchat_client::execute::profile::take_login_name(room).await?;
     }
@@ -132,7 +145,11 @@ async fn share_once(room: &Room, user: &User, upload: u32, shared: &OnceCell<()>
     let mut is_repeat = true;
     let share = || {
         is_repeat = false;
-        Box::pin(async { room.client().share_upload(upload, user.guest_id()).await.map(drop) })
+        let sharing = match to {
+            Some(HexKey(to)) => room.client().share_upload_in_thread(upload, to),
+            None => room.client().share_upload(upload, user.guest_id()),
+        };
+        sharing.map_ok(drop)
     };
     shared.get_or_try_init(share).await?;
     if is_repeat { room.client().drop_upload(upload).await } else { Ok(()) }

@@ -17,7 +17,8 @@ use serde_json::json;
 const DESKTOP: (u32, u32) = (1280, 800);
 /// Wide enough for a refusal in one row.
 const WIDE: (u16, u16) = (250, 30);
-const REMINDER: &str = "#backup-reminder";
+/// The mark on "Settings".
+const REMINDER: &str = "#backup-due";
 
 fn owner(machine: &Machine) -> Launch {
     let ann = machine.chat("ann").nick("Ann").options(["--linger", "0"]);
@@ -153,7 +154,12 @@ fn owner_is_reminded_until_a_backup_has_the_team() {
     let mut page = Browser::open(&machine, &server.url, DESKTOP);
 
     // The folder does not exist yet.
-    page.click_text_in(REMINDER, "Make a backup");
+    page.wait_visible(REMINDER);
+    page.click_on(".team-name button");
+    page.wait_visible("#backup-reminder");
+    page.press("Escape");
+    page.click("Settings");
+    page.click_text_in("#backup-reminder", "Make a backup");
     page.click("Save to Downloads");
     page.wait_containing("#backup-status", "no backup was made");
     assert!(!ann.profile_dir().join("backed-up.json").exists());

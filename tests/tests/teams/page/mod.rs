@@ -1,6 +1,7 @@
 //! Teams on the page, without a slash command.
 
 mod guidance;
+mod people;
 
 use distchat_tests::{
     Browser,

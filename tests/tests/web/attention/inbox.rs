@@ -34,7 +34,6 @@ fn jumps_and_marks_keep_messages_unread() {
     ann.run("inbox.goToUnreadRoomByKeys");
     ann.run("inbox.markUnreadByCommand");
     ann.run("inbox.useRoomSwitcher");
-    ann.run("inbox.goToUnreadRoomByButton");
 }
 
 #[test]

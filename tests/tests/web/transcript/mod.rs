@@ -3,6 +3,8 @@
 mod fold;
 mod look;
 mod panel;
+mod paste;
 mod react;
+mod sending;
 mod targets;
 mod words;

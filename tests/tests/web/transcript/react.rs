@@ -16,7 +16,9 @@ const DOCUMENT: &str = r#"<style>p { color: red }</style><script>alert(1)</scrip
     <table><tr><th></th><th>Place</th><th>Cost</th></tr>
     <tr><td rowspan="2">May</td><td>東京</td><td>12</td></tr>
     <tr><td><a href="https://example.org/oslo">Oslo</a><br>west</td><td>7</td></tr></table>"#;
+const PLAIN_DOCUMENT: &str = "See the plan, <b>now</b> or never\npack\ntent\ngo\nPlace Cost\nMay 東京 12\nOslo west 7";
 const DOCUMENT_AS_TEXT: &str = "See the plan (https://example.org/q%203), <b>now</b> or never
+
 3. pack
   - tent
 4. go
@@ -88,15 +90,15 @@ fn paste_document(ann: &mut Browser) {
         ),
     ];
     for (html, text) in styled {
-        ann.run_with("react.paste", json!(["#text", "plain", html]));
+        ann.run_with("react.paste", json!(["#text", "Monday Friday, 103 H2O pack go a b", html]));
         ann.expect_with("common.inputValue", json!(["#text"]), text);
     }
 
     ann.run("react.watchRequests");
-    ann.run_with("react.paste", json!(["#text", "See the plan", DOCUMENT]));
+    ann.run_with("react.paste", json!(["#text", PLAIN_DOCUMENT, DOCUMENT]));
     ann.expect_with("common.inputValue", json!(["#text"]), DOCUMENT_AS_TEXT);
     ann.press("Control+z");
-    ann.wait_draft("See the plan");
+    ann.wait_draft(PLAIN_DOCUMENT);
     ann.press("Control+Shift+z");
     ann.wait_draft(DOCUMENT_AS_TEXT);
     ann.click("Send");

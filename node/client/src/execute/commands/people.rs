@@ -66,10 +66,14 @@ pub(super) async fn rename(run: &mut Run, nick: String) -> Result<(), Problem> {
 /// Gives a chatting person without a name their login name. Call it once it is certain that they write something.
 pub(super) async fn name_before_writing(run: &Run) -> Result<(), Problem> {
     let is_user_in_chat = run.policy().is_person_in_chat() && run.context.guest.is_none();
+    // Scripts and guests get no login name.
+    if !is_user_in_chat {
+        return Ok(());
+    }
     match run.room() {
-        Ok(room) if is_user_in_chat => profile::take_login_name(&room).await,
-        // Scripts and guests get no login name, and without an open room there is no name to check.
-        _ => Ok(()),
+        Ok(room) => profile::take_login_name(&room).await,
+        // The page's dialogs belong to no room.
+        Err(_) => name_without_room(run).await.map(drop),
     }
 }
 
@@ -83,22 +87,29 @@ pub(super) async fn name_before_meeting(run: &mut Run) -> Result<(), Problem> {
 }
 
 async fn name_in_shell(run: &mut Run) -> Result<(), Problem> {
+    // Only a shell needs this notice: a chat announces the name before the user writes.
+    if let Some(login) = name_without_room(run).await? {
+        run.notice(format!("you appear as {login}; /nick in the chat changes that")).await;
+    }
+    Ok(())
+}
+
+/// Gives a user without a name their login name, where no room tells whether they have one. Returns it in that case.
+async fn name_without_room(run: &Run) -> Result<Option<String>, Problem> {
     let node = run.node();
     // In any other profile, the profile's name serves as the user's.
     let is_default_profile = node.profile() == Config::default().profile;
     if run.context.has_name || !is_default_profile {
-        return Ok(());
+        return Ok(None);
     }
-    let Some(login) = profile::login_name() else { return Ok(()) };
+    let Some(login) = profile::login_name() else { return Ok(None) };
     let user = node.find_person(node.author().to_string()).await;
     let has_posted_name = user.is_ok_and(|user| user.nick.is_some());
     if has_posted_name || node.profile_state().await?.nick.is_some() {
-        return Ok(());
+        return Ok(None);
     }
     node.change_state(StateChange::Nick(login.clone())).await?;
-    // Only a shell needs this notice: a chat announces the name before the user writes.
-    run.notice(format!("you appear as {login}; /nick in the chat changes that")).await;
-    Ok(())
+    Ok(Some(login))
 }
 
 pub(super) async fn typing(run: &mut Run, on: Option<bool>) -> Result<(), Problem> {

@@ -82,7 +82,7 @@ pub(super) async fn post(run: &mut Run, post: Post) -> Result<(), Problem> {
     // Unlike the other posts, hiding needs an admin, and has no default target.
     if let Post::Hide { to, hidden } = post {
         let selected = if to == KEY_CHOSEN_LATER { None } else { Some(to) };
-        let notice = hiding::selected(&room, selected, hidden, run.context.token).await?;
+        let notice = hiding::selected(&room, selected, hidden, run.context.token, run.policy().hints).await?;
         run.notice(notice).await;
         return Ok(());
     }

@@ -3,6 +3,7 @@
 use distchat_node::{Key, Line, Page, Post, PostToken, Role, RoomName, TeamError};
 
 use super::{TeamReport, team_of};
+use crate::base::hints::Hints;
 use crate::rpc::{Client, Problem, Room};
 
 /// How many lines are searched at once for an id.
@@ -14,7 +15,7 @@ pub(super) async fn by_id(node: &Client, name: &RoomName, id: &str, hidden: bool
     let resolved = node.resolve(name).await?;
     let room = node.visit_room(&resolved).await?;
     let line = find(&room, id).await?;
-    let text = post(&room, &line, hidden, None).await?;
+    let text = post(&room, &line, hidden, None, Hints::Shell).await?;
     Ok(TeamReport::Changed { team, text })
 }
 
@@ -24,6 +25,7 @@ pub(crate) async fn selected(
     key: Option<Key>,
     hidden: bool,
     token: Option<PostToken>,
+    hints: Hints,
 ) -> Result<String, Problem> {
     let name = room.name();
     administered_team(room.client(), name).await?;
@@ -36,7 +38,7 @@ pub(crate) async fn selected(
     let Some(line) = room.lines(Page::These(vec![key])).await?.pop() else {
         return Err(Problem::new("nothing-to-change", format!("{name} no longer has this message")));
     };
-    post(room, &line, hidden, token).await
+    post(room, &line, hidden, token, hints).await
 }
 
 /// Returns the name of a room's team. Fails unless the user is its admin.
@@ -65,8 +67,18 @@ async fn find(room: &Room, id: &str) -> Result<Line, Problem> {
 }
 
 /// Hides or shows a line, and returns the confirmation. That does not quote the line, whose text is to leave the screen.
-async fn post(room: &Room, line: &Line, hidden: bool, token: Option<PostToken>) -> Result<String, Problem> {
-    let message = format!("{}'s message {}", line.nick, line.key.id.short());
+async fn post(
+    room: &Room,
+    line: &Line,
+    hidden: bool,
+    token: Option<PostToken>,
+    hints: Hints,
+) -> Result<String, Problem> {
+    let mut message = format!("{}'s message", line.nick);
+    // The id serves to show the line again by a command.
+    if hints != Hints::Controls {
+        message.push_str(&format!(" {}", line.key.id.short()));
+    }
     if line.is_retracted() {
         return Err(Problem::new("nothing-to-change", format!("{message} is deleted already, for good")));
     }

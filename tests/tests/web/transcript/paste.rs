@@ -1,0 +1,67 @@
+//! A pasted document becomes what the user saw in it.
+
+use distchat_tests::{
+    Browser, Machine,
+    helpers::page::{DESKTOP, Server},
+    skip,
+};
+use serde_json::json;
+
+/// As LibreOffice Calc copies a cell with a note.
+const CELLS: &str = r#"<style>a.comment-indicator:hover + comment { display:block } comment { display:none; }
+    .aside { display: none } @media print { td { display: none } }</style>
+    <table><tr><td><a class="comment-indicator"></a><comment>too much</comment>Ann</td>
+    <td>900<span class="aside">9</span></td></tr></table>"#;
+
+/// The clipboard's plain text, its HTML, and what the input gets.
+const CASES: [(&str, &str, &str); 11] = [
+    ("Ann\t900", CELLS, "```table\nAnn | 900\n```\n"),
+    // Hidden in a way that only a browser would see.
+    ("a\tb", "<table><tr><td>a<td>b<span style='font-size:0'>secret</span></table>", "a\tb"),
+    ("see it", "see <a href='https://x.org/a'>it</a><img alt='a private chart'>", "see it (https://x.org/a)"),
+    ("One\n\nTwo", "<p><a href='https://x.org/a'>One</a></p><p>Two</p>", "One (https://x.org/a)\n\nTwo"),
+    (
+        "One\nTwo",
+        "<style>p { margin: 0cm; }</style><p><a href='https://x.org/a'>One</a></p><p>Two</p>",
+        "One (https://x.org/a)\nTwo",
+    ),
+    ("Do not go", "<p>Do <b>not</b> go</p>", "Do *not* go"),
+    ("Heading", "<h1 style='font-weight:700'>Heading</h1>", "Heading"),
+    (
+        "let a",
+        "<div style='font-family:Consolas, monospace'><span style='font-weight:bold'>let</span> a</div>",
+        "let a",
+    ),
+    ("  a) tea\n  b) milk", "<ol type='a'><li>tea<li>milk</ol>", "a) tea\nb) milk"),
+    ("tea\nmilk", "<ol style='list-style-type:upper-roman' start=4><li>tea<li>milk</ol>", "IV. tea\nV. milk"),
+    ("tea\nmilk", "<ol><li>tea<li value=7>milk</ol>", "1. tea\n7. milk"),
+];
+
+#[test]
+#[ignore = "slow"]
+fn paste_has_what_the_document_showed_and_no_more() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let server = Server::on_loopback(machine.chat("ann"));
+    let mut ann = Browser::open(&machine, &server.url, DESKTOP);
+    ann.wait_room("general");
+    for (plain, html, expected) in CASES {
+        ann.expect_with("sending.pasted", json!([plain, html]), expected);
+    }
+
+    // One long cell in each column would pad 3 kB to more than a message holds.
+    let long = "x".repeat(70);
+    let rows: Vec<Vec<&str>> =
+        (0..100).map(|y| (0..6).map(|x| if x == y { long.as_str() } else { "cell" }).collect()).collect();
+    let plain: Vec<String> = rows.iter().map(|row| row.join("\t")).collect();
+    let html: String = rows.iter().map(|row| format!("<tr><td>{}", row.join("<td>"))).collect();
+    ann.run_with("sending.pasted", json!([plain.join("\n"), format!("<table>{html}</table>")]));
+    ann.click("Send");
+    ann.wait_visible("pre.table");
+
+    ann.say("ask in #general please");
+    ann.wait_visible(".text a");
+    ann.expect_with("sending.copiedFromChat", json!(["please"]), "ask in #general please");
+}
