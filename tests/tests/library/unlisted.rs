@@ -241,3 +241,24 @@ async fn offline_member_finds_the_group_by_its_invitation_and_writes_after_a_rem
         node.shutdown().await;
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn namesake_of_a_removed_colleague_is_not_called_left_out() {
+    let ann = start("ann").await;
+    ann.teams().create("acme", None, None).await.unwrap();
+    let staying = colleague(&ann, "bob").await;
+    let leaving = colleague(&ann, "bob").await;
+    let name = RoomName::parse_local("acme/deal").unwrap();
+    let deal = ann.teams().create_private_room(&name, None, &[staying.author(), leaving.author()]).await.unwrap();
+    ann.teams().create_fresh_room(deal.name(), &[staying.author()], &[leaving.author()]).await.unwrap();
+    let left_out = async || -> Vec<_> {
+        let moves = ann.moves().await.unwrap();
+        moves.iter().flat_map(|moved| &moved.left_out).map(|person| person.author).collect()
+    };
+    assert_eq!(left_out().await, [leaving.author()]);
+    ann.teams().change("acme", TeamChange::Remove(leaving.author())).await.unwrap();
+    assert_eq!(left_out().await, []);
+    for node in [ann, staying, leaving] {
+        node.shutdown().await;
+    }
+}

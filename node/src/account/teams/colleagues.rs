@@ -88,7 +88,7 @@ pub(crate) fn describe(account: &Account, observed: &Observed, author: AuthorId,
 }
 
 /// When somebody has founded a team, or last joined it.
-fn joined_ms(record: &TeamRecord, author: AuthorId) -> Option<u64> {
+pub(super) fn joined_ms(record: &TeamRecord, author: AuthorId) -> Option<u64> {
     let joining = record.team().log.iter().rfind(|entry| match entry.action() {
         Action::Join(claim) => claim.member == author,
         Action::Found { .. } => entry.author() == author,

@@ -3,12 +3,9 @@
 //! The invariant: a move in an unlisted room only marks that room. Whoever is left out can post one, too, so no name,
 //! webhook or history passes on.
 
-use distchat_crdt::{
-    AuthorId, RoomName, Topic,
-    team::{Team, TeamId},
-};
+use distchat_crdt::{AuthorId, RoomName, Topic, team::TeamId};
 
-use super::{adding, rooms};
+use super::{TeamRecord, adding, colleagues::joined_ms, rooms};
 use crate::{
     account::{
         Account, Step,
@@ -56,14 +53,14 @@ pub(in crate::account) fn open_moves(account: &Account, observed: &Observed) -> 
     for moved in posted {
         let mark = moved.content.successor;
         let Some(room) = account.rooms.get(moved.room) else { continue };
-        let Some(team) = account.teams.state(room.team) else { continue };
+        let Some(record) = room.team.and_then(|team| account.teams.get(team)) else { continue };
         let is_in_use = room.is_joined() && account.is_unlisted(moved.room) && !account.is_lapsed(moved.room);
         if !is_in_use || room.has_spent(mark) {
             continue;
         }
         let is_usable = |fresh: &&RoomEntry| fresh.team == room.team && account.is_unlisted(fresh.topic());
         let fresh = account.rooms.marked(&mark).filter(is_usable);
-        let still_reading = current_keys(team, observed, &moved.content.left_out);
+        let still_reading = current_keys(record, observed, &moved.content.left_out, moved.key.time.millis());
         let described = Move {
             room: room.alias.name(),
             by: observed.people.person(moved.author),
@@ -81,13 +78,17 @@ pub(in crate::account) fn open_moves(account: &Account, observed: &Observed) -> 
 }
 
 /// Returns the keys that these people have in a team now. Whoever has left it has none.
-fn current_keys(team: &Team, observed: &Observed, people: &[AuthorId]) -> Vec<AuthorId> {
+fn current_keys(record: &TeamRecord, observed: &Observed, people: &[AuthorId], moved_ms: u64) -> Vec<AuthorId> {
+    let team = record.team();
     let keys = observed.with_later_keys(people);
     // An admin lets a new key in under the old name, and its retirement may come later.
     let former = keys.iter().filter(|key| team.former.contains_key(key));
     let former_nicks: Vec<&String> = former.filter_map(|key| team.nicks.get(key)).collect();
     let has_former_nick = |member: &AuthorId| team.nicks.get(member).is_some_and(|nick| former_nicks.contains(&nick));
-    team.members.keys().filter(|member| keys.contains(member) || has_former_nick(member)).copied().collect()
+    // Whoever was in the team at the move is only a namesake.
+    let has_joined_since = |member: &AuthorId| joined_ms(record, *member).is_some_and(|joined_ms| joined_ms > moved_ms);
+    let is_new_key = |member: &AuthorId| has_former_nick(member) && has_joined_since(member);
+    team.members.keys().filter(|member| keys.contains(member) || is_new_key(member)).copied().collect()
 }
 
 pub(super) fn dismiss(account: &mut Account, team: TeamId, room: Topic, former: &[AuthorId], observed: &Observed) {
