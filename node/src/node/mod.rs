@@ -482,11 +482,8 @@ impl Overlay for NodeParts {
         })
     }
 
-    fn has_fetched_mail<'a>(&'a self, room: &'a RoomName) -> BoxFuture<'a, bool> {
-        Box::pin(async move {
-            let relays = self.private.relays.statuses().await;
-            relays.iter().any(|relay| relay.room == *room && relay.is_fetched)
-        })
+    fn fetch_mail<'a>(&'a self, room: &'a RoomName) -> BoxFuture<'a, bool> {
+        Box::pin(self.private.relays.fetch_now(room))
     }
 }
 

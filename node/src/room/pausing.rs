@@ -81,7 +81,9 @@ impl RoomCommand {
             Self::Delivered { reply } => refuse(reply, why),
             Self::Receipts { reply, .. } => refuse(reply, why),
             Self::Import { reply, .. } => refuse(reply, why),
-            Self::AwaitCommands { reply } | Self::Greet { reply, .. } => refuse(reply, why),
+            Self::CompareAnew { reply } | Self::AwaitCommands { reply } | Self::Greet { reply, .. } => {
+                refuse(reply, why)
+            }
             // Nobody waits for an answer.
             Self::Changed(_) | Self::Crash => {}
         }

@@ -189,6 +189,7 @@ pub(crate) enum RoomCommand {
     Receipts { of: Vec<Key>, reply: Reply<Vec<Option<event::Receipt>>> },
     Import { messages: Arc<Vec<Vec<u8>>>, is_new_mail: bool, reply: Reply<Imported> },
     Greet { when: GreetPartner, reply: Reply<()> },
+    CompareAnew { reply: Reply<()> },
     AwaitCommands { reply: Reply<()> },
     Crash,
 }

@@ -16,6 +16,6 @@ fn records_are_posted_and_listed_over_the_socket() {
     let all = &ask_socket(&launch, "records", json!({"room": "general", "kind": 1}))["records"];
     assert_eq!([&all[0]["body"], &all[1]["body"]], [&json!([10]), &json!([30])]);
     assert_eq!(all[0]["author"], ann.author());
-    let rest = ask_socket(&launch, "records", json!({"room": "general", "kind": 1, "after": all[0]["key"]}));
+    let rest = ask_socket(&launch, "records", json!({"room": "general", "kind": 1, "after": all[0]["key"][1]}));
     assert_eq!(rest["records"], json!([all[1]]));
 }

@@ -334,3 +334,22 @@ async fn emoji_given_at_once_all_count_and_a_repeated_one_changes_nothing() {
     assert_eq!(line.toggle_reaction(node.author(), "🍉"), set("🍉", false));
     node.shutdown().await;
 }
+
+#[test]
+#[ignore = "slow"]
+fn catching_up_needs_a_new_answer() {
+    let Some(lan) = distchat_tests::skip::lan_or_skip(2) else { return };
+    let ann = lan.host(0).chat("ann").room("general").start();
+    ann.say_and_wait("before the cut");
+    let work = async {
+        let node = Node::builder().memory(true).same_machine(false).start().await.unwrap();
+        let room = node.open_room(&"general".parse().unwrap()).await.unwrap();
+        assert_eq!(room.catch_up(PATIENCE).await, Ok(true));
+        assert_eq!(room.lines(Page::Newest(9)).await.unwrap().len(), 1);
+        lan.split(&[0], &[1]);
+        assert_eq!(room.catch_up(std::time::Duration::from_secs(1)).await, Ok(false));
+        node.shutdown().await;
+    };
+    // The runtime's threads begin in the host's namespace.
+    lan.on(1, || tokio::runtime::Runtime::new().unwrap().block_on(work));
+}

@@ -325,3 +325,17 @@ async fn file_of_a_request_can_be_fetched_right_after_the_answer() {
     files.fetched(key).await.unwrap();
     assert_eq!(files.read(key, 0).await.unwrap(), [7]);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn room_catches_up_from_the_mailbox_alone() {
+    let (relay, _directory) = mailbox().await;
+    let ann = founder(&relay).await;
+    ann.room(&team()).unwrap().log(1).append(&7).await.unwrap();
+    assert!(status(&ann).await.is_deposited);
+    let bob = joiner("bob", &ann).await;
+    let room = bob.room(&team()).unwrap();
+    assert_eq!(room.catch_up(PATIENCE).await, Ok(true));
+    assert_eq!(room.records(1, distchat_node::Key::MIN, 9).await.unwrap().len(), 1);
+    ann.shutdown().await;
+    bob.shutdown().await;
+}

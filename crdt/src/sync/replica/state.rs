@@ -55,6 +55,16 @@ impl Replica {
         }
     }
 
+    /// Forgets which peers were found to hold the same messages, and greets them at the next [`Input::Tick`](super::Input::Tick).
+    /// So [`SyncState::InSync`] needs a new answer, which a peer that has silently gone does not give.
+    pub fn compare_anew(&mut self) {
+        for state in self.peers.values_mut().filter(|state| state.entered.is_some()) {
+            state.agreed = None;
+            state.agreed_through = None;
+            state.greet_at = Some(self.now.mono);
+        }
+    }
+
     /// Whether there is nothing left to do until the next input.
     ///
     /// That is so if every commit is on disk, no request, read or timer is pending, and every peer in the room was

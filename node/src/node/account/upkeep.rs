@@ -149,7 +149,9 @@ impl Upkeep {
         }
         let before = std::mem::take(reported);
         for (subject, update) in waiting(&self.account.read(), &observed) {
-            if !before.contains(&subject) && self.account.has_conversations() {
+            // A move concerns whoever writes in the room, even if no invitation can reach them.
+            let is_wanted = self.account.has_conversations() || matches!(subject, Reported::Move(_));
+            if is_wanted && !before.contains(&subject) {
                 self.events.emit(update);
             }
             reported.insert(subject);

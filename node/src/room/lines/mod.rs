@@ -60,8 +60,8 @@ pub(crate) trait Overlay: Send + Sync {
     /// See [`crate::Node::moves`].
     fn moves(&self) -> BoxFuture<'_, Result<Vec<Move>, RoomError>>;
 
-    /// Whether a room has a relay, and has read its mailbox to the end.
-    fn has_fetched_mail<'a>(&'a self, room: &'a RoomName) -> BoxFuture<'a, bool>;
+    /// Exchanges mail with a room's relay. Returns whether it has one, and has just read its mailbox to the end.
+    fn fetch_mail<'a>(&'a self, room: &'a RoomName) -> BoxFuture<'a, bool>;
 }
 
 /// Whether a read includes the lines from before the room's last move.

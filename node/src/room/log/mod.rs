@@ -8,7 +8,7 @@ mod tests;
 use std::{
     fmt,
     marker::PhantomData,
-    sync::{Mutex, PoisonError},
+    sync::{Arc, Mutex, PoisonError},
 };
 
 use distchat_crdt::{AuthorId, Key, RoomName};
@@ -16,14 +16,18 @@ use futures::{StreamExt, stream};
 use serde::{Serialize, de::DeserializeOwned};
 
 use self::follower::Follower;
-use super::{Room, Slot, lines::team::RosterView};
-use crate::model::{
-    error::RoomError,
-    event::RoomState,
-    kinds,
-    post::{Post, Record},
-    private::Move,
-    update::Subscription,
+use super::{Room, RoomPart, Slot, lines::team::RosterView};
+use crate::{
+    account::successors::HAS_SUCCESSOR,
+    model::{
+        error::RoomError,
+        kinds,
+        post::{Post, Record},
+        private::Move,
+        update::Subscription,
+    },
+    store::StoredMessage,
+    util::time::now_ms,
 };
 
 /// A replicated log of values of type `T`, in the same order on every node. [`Room::log`] makes one. Cloning is cheap.
@@ -76,12 +80,14 @@ pub enum LogItem<T> {
     },
     /// The next record is no `T`. It may be from another version of the program, or from another program.
     Unreadable(Record),
-    /// Forget all records so far: they follow again, from the first. One has arrived late or expired, or members have changed.
+    /// Forget all records so far: they follow again, from the first. That is needed when one has arrived late or expired, or
+    /// members have changed. It also comes in doubt, as after the reader has fallen far behind.
     Reset,
     /// The stored records have all been reported, for now. This is the time to show or use the state.
     Current,
-    /// A member has gone on in a new room. To follow them, accept [the invitation](Move::invitation). This comes again if that
-    /// arrives later.
+    /// A member has gone on in a new room. Any member can say so, even one who is being removed: check [who](Move::by), before you
+    /// accept [the invitation](Move::invitation). That needs [`crate::Builder::conversations`], and this item comes again with it.
+    /// In a team there is no invitation, and the mover is told, too: open the [fresh room](Move::fresh_room).
     Moved(Box<Move>),
     /// This node has gone on in a new room. The records stay behind, so open that room, and append the state there.
     #[non_exhaustive]
@@ -89,7 +95,8 @@ pub enum LogItem<T> {
         /// The new room's name, which is usually the one that this room had.
         successor: RoomName,
     },
-    /// This room has replaced one whose records are still on this node. If the state was not carried over, read it there.
+    /// This room has replaced one whose records are still on this node. If the state is missing after [`Room::catch_up`], follow
+    /// the log there.
     #[non_exhaustive]
     Continued {
         /// That room's name.
@@ -109,26 +116,38 @@ impl<T> fmt::Debug for Log<T> {
     }
 }
 
-impl<T: Serialize> Log<T> {
+impl<T: Serialize + DeserializeOwned> Log<T> {
     /// Appends a value, and returns its place once it is on this node's disk. No other node need be online.
     ///
     /// # Errors
-    /// As for [`Room::post`], and if the value cannot be encoded as CBOR.
+    /// As for [`Room::post`], and [`RoomError::Store`] if the value cannot be encoded as CBOR and read back.
     pub async fn append(&self, value: &T) -> Result<Key, RoomError> {
-        let mut body = Vec::new();
-        if let Err(error) = ciborium::into_writer(value, &mut body) {
-            return Err(RoomError::Store(format!("the value cannot be encoded: {error}")));
+        let body = encode(value).map_err(RoomError::Store)?;
+        match self.room.post(&Post::Record { kind: self.kind, body }).await {
+            Ok(posted) => Ok(posted.key),
+            // The room's name may be the successor's by now, which is open.
+            Err(RoomError::Left(room)) if self.room.successor().is_some() => {
+                Err(RoomError::Paused { room, why: HAS_SUCCESSOR.to_owned() })
+            }
+            Err(error) => Err(error),
         }
-        let posted = self.room.post(&Post::Record { kind: self.kind, body }).await?;
-        Ok(posted.key)
     }
+}
+
+/// Some types write what they cannot read, such as an address inside an internally tagged enum.
+fn encode<T: Serialize + DeserializeOwned>(value: &T) -> Result<Vec<u8>, String> {
+    let mut body = Vec::new();
+    ciborium::into_writer(value, &mut body).map_err(|error| format!("the value cannot be encoded: {error}"))?;
+    let read_back = ciborium::from_reader::<T, _>(body.as_slice());
+    read_back.map_err(|error| format!("the value's type cannot read it back from CBOR: {error}"))?;
+    Ok(body)
 }
 
 impl<T: DeserializeOwned + Send + 'static> Log<T> {
     /// Returns a stream of the stored records in order, and then of new ones. It misses none, however slowly it is read.
     ///
-    /// The stream ends when the room is left or the node shuts down, and after an error: the room has failed, or the history
-    /// cannot be read.
+    /// The stream ends when the room is left or the node shuts down, and after an error: the room has failed, the history
+    /// cannot be read, or the user is no longer in the room's team. That last one comes after [`LogItem::Current`].
     pub fn follow(&self) -> Subscription<Result<LogItem<T>, RoomError>> {
         let follower = Follower::new(self.room.clone(), self.kind);
         let items = stream::unfold(follower, async |mut follower| {
@@ -141,6 +160,14 @@ impl<T: DeserializeOwned + Send + 'static> Log<T> {
             items.get_mut().unwrap_or_else(PoisonError::into_inner).poll_next_unpin(context)
         }))
     }
+}
+
+/// The oldest records of a kind after a place.
+#[derive(Clone, Copy)]
+struct RecordQuery {
+    kind: u16,
+    after: Key,
+    limit: usize,
 }
 
 impl Room {
@@ -158,23 +185,54 @@ impl Room {
     /// # Errors
     /// As for [`Room::lines`].
     pub async fn records(&self, kind: u16, after: Key, limit: usize) -> Result<Vec<Record>, RoomError> {
+        self.read_records(RecordQuery { kind, after, limit }, &[]).await
+    }
+
+    /// Like [`Room::records`]. In a room that was replaced, records count as lines do in its successor: those of a removed member
+    /// end with the move.
+    async fn log_records(&self, query: RecordQuery) -> Result<Vec<Record>, RoomError> {
+        let parts = match self.successor() {
+            Some(successor) if self.slot.access.is_replaced => successor.parts(&self.shared).await?,
+            _ => Vec::new(),
+        };
+        self.read_records(query, &parts).await
+    }
+
+    fn successor(&self) -> Option<Arc<Slot>> {
+        let node = self.shared.overlay()?;
+        node.successors(self.slot.access.lineage.topic).into_iter().next()
+    }
+
+    /// `parts` are those of the successor, if its cuts apply.
+    async fn read_records(&self, query: RecordQuery, parts: &[RoomPart]) -> Result<Vec<Record>, RoomError> {
         let mut records = Vec::new();
         for slot in self.message_slots()? {
-            let read = self.records_in(&slot, kind, after, limit).await;
-            // A period that was closed during the read has expired.
-            let has_expired = slot.access.period.is_some() && *slot.state.borrow() == RoomState::Left;
+            let part = parts.iter().find(|part| part.topic == slot.id.topic());
+            let read = self.read_slot(&slot, query, part).await;
+            // A period may be erased during the read.
+            let has_expired = slot.access.period.is_some_and(|period| period.expiry_ms() <= now_ms());
             if !has_expired {
                 records.extend(read?);
             }
         }
         records.sort_by_key(|record| record.key);
-        records.truncate(limit);
+        records.truncate(query.limit);
         Ok(records)
     }
 
-    /// Returns at least `limit` records of one slot, if it has that many.
-    async fn records_in(&self, slot: &Slot, kind: u16, after: Key, limit: usize) -> Result<Vec<Record>, RoomError> {
+    /// Returns at least as many records as are wanted, if the slot has that many.
+    async fn read_slot(
+        &self,
+        slot: &Slot,
+        query: RecordQuery,
+        part: Option<&RoomPart>,
+    ) -> Result<Vec<Record>, RoomError> {
+        let RecordQuery { kind, after, limit } = query;
         let membership = RosterView::of(slot, &self.shared);
+        let counts = |&StoredMessage { author, key, seq, .. }: &StoredMessage| {
+            let is_within_cut = part.is_none_or(|part| key <= part.last_place() && part.counts(author, key, seq));
+            is_within_cut && slot.access.admits(&author) && membership.is_by_member(author, key, seq)
+        };
         let mut records = Vec::new();
         let mut next = Some(after.max(slot.access.expired_through()));
         // Some records are left out, so one page may not be enough.
@@ -184,11 +242,8 @@ impl Room {
             let page = slot.store.of_kind(slot.number, kinds::record(kind), after, limit).await?;
             let may_have_more = page.len() == limit;
             next = if may_have_more { page.last().map(|last| last.key) } else { None };
-            for stored in page {
-                let is_admitted = slot.access.admits(&stored.author);
-                if is_admitted && membership.is_by_member(stored.author, stored.key, stored.seq) {
-                    records.push(Record { key: stored.key, author: stored.author, kind, body: stored.body });
-                }
+            for stored in page.into_iter().filter(counts) {
+                records.push(Record { key: stored.key, author: stored.author, kind, body: stored.body });
             }
         }
         Ok(records)

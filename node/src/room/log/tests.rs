@@ -7,7 +7,7 @@ use proptest::{collection::vec, prelude::*};
 use tokio::time::timeout;
 
 use super::*;
-use crate::{MAX_CARRY_PAGE, Node, TeamChange, util::time::now_ms};
+use crate::{Builder, MAX_CARRY_PAGE, Node, TeamChange};
 
 const KIND: u16 = 7;
 const PATIENCE: Duration = Duration::from_secs(30);
@@ -65,9 +65,12 @@ async fn alone() -> Node {
     Node::builder().memory(true).offline(true).start().await.unwrap()
 }
 
+fn on_loopback() -> Builder {
+    Node::builder().memory(true).mdns(false).same_machine(false).listen(["/ip4/127.0.0.1/tcp/0".parse().unwrap()])
+}
+
 async fn online() -> Node {
-    let builder = Node::builder().memory(true).mdns(false).same_machine(false).conversations(true);
-    builder.listen(["/ip4/127.0.0.1/tcp/0".parse().unwrap()]).start().await.unwrap()
+    on_loopback().conversations(true).start().await.unwrap()
 }
 
 /// Returns the first record of an author of its own. Every fifth is no number.
@@ -91,6 +94,14 @@ async fn append(room: &Room, values: &[u32]) {
 
 async fn carry(from: &Room, to: &Room) {
     to.import(from.export(None, MAX_CARRY_PAGE).await.unwrap().messages).await.unwrap();
+}
+
+async fn colleague(owner: &Node) -> (Node, Room) {
+    let node = online().await;
+    node.connect(owner.listeners().remove(0)).await.unwrap();
+    let invitation = owner.teams().invite("acme", None).await.unwrap();
+    let room = node.accept(invitation.expose()).await.unwrap();
+    (node, room)
 }
 
 fn run(test: impl Future<Output = ()>) {
@@ -142,7 +153,7 @@ proptest! {
             let room = node.create_forgetting(&"till".parse().unwrap(), lifetime).await.unwrap();
             let mut reader = Reader::of(&room);
             append(&room, &[99]).await;
-            let soon_ms = now_ms() + 2000 - lifetime.millis();
+            let soon_ms = now_ms() + 5000 - lifetime.millis();
             for (value, (place, _)) in (1..).zip(&arrivals) {
                 let time_ms = soon_ms + 40 * place;
                 let periods = room.slot.periods();
@@ -151,42 +162,55 @@ proptest! {
                 period.import(vec![signed(period.slot.id, value, time_ms)]).await.unwrap();
             }
             while reader.take().await != LogItem::Current {}
+            // Only on a machine that has stalled for seconds is there nothing left to expire.
+            let has_any_expired = now_ms() - lifetime.millis() >= soon_ms;
+            assert!(has_any_expired || reader.values.len() == arrivals.len() + 1);
             reader.reach(&[Some(99)]).await;
             assert_eq!(stored(&room).await, [Some(99)]);
             node.shutdown().await;
         });
     }
 
-    /// Bob goes on writing, since he has not heard of his removal.
+    /// Bob has not heard of his removal, and goes on writing. Cyd gets those records before she hears of it.
     #[test]
     #[ignore = "slow"]
     fn fold_is_that_of_the_store_through_a_removal(before in vec(0..9_u32, 0..4), after in vec(10..19_u32, 1..4)) {
         run(async {
-            let (ann, bob) = (online().await, online().await);
+            let ann = online().await;
             ann.teams().create("acme", None, None).await.unwrap();
-            bob.connect(ann.listeners().remove(0)).await.unwrap();
-            let invitation = ann.teams().invite("acme", None).await.unwrap();
-            let his = bob.accept(invitation.expose()).await.unwrap();
-            let hers = ann.open_room(his.name()).await.unwrap();
+            let (bob, at_bob) = colleague(&ann).await;
+            let (cyd, at_cyd) = colleague(&ann).await;
+            let at_ann = ann.open_room(at_bob.name()).await.unwrap();
             bob.set_offline(true).await.unwrap();
+            cyd.set_offline(true).await.unwrap();
 
-            let mut reader = Reader::of(&hers);
-            append(&his, &before).await;
-            carry(&his, &hers).await;
-            append(&hers, &[99]).await;
-            let kept = stored(&hers).await;
-            assert_eq!(kept.len(), before.len() + 1);
-            reader.reach(&kept).await;
-
+            append(&at_bob, &before).await;
+            carry(&at_bob, &at_ann).await;
             ann.teams().change("acme", TeamChange::Remove(bob.author())).await.unwrap();
-            append(&his, &after).await;
-            carry(&his, &hers).await;
-            append(&hers, &[100]).await;
-            let expected = [&kept[..], &[Some(100)]].concat();
-            assert_eq!(stored(&hers).await, expected);
-            reader.reach(&expected).await;
-            ann.shutdown().await;
-            bob.shutdown().await;
+            append(&at_bob, &after).await;
+            carry(&at_bob, &at_cyd).await;
+            let mut reader = Reader::of(&at_cyd);
+            let all: Vec<_> = before.iter().chain(&after).copied().map(Some).collect();
+            reader.reach(&all).await;
+
+            cyd.set_offline(false).await.unwrap();
+            let kept = &all[..before.len()];
+            reader.reach(kept).await;
+            while reader.take().await != LogItem::Current {}
+            assert_eq!(reader.values, kept);
+            assert_eq!(stored(&at_cyd).await, kept);
+
+            let mut at_bobs_end = at_bob.log::<u32>(KIND).follow();
+            bob.set_offline(false).await.unwrap();
+            let error = loop {
+                if let Err(error) = timeout(PATIENCE, at_bobs_end.next()).await.unwrap().unwrap() {
+                    break error;
+                }
+            };
+            assert!(error.to_string().contains("you were removed"), "{error}");
+            for node in [ann, bob, cyd] {
+                node.shutdown().await;
+            }
         });
     }
 }
@@ -211,6 +235,64 @@ async fn records_in_order_need_no_reset_and_many_late_ones_need_one() {
 }
 
 #[tokio::test]
+async fn value_that_could_not_be_read_back_is_refused() {
+    #[derive(Serialize, serde::Deserialize)]
+    #[serde(tag = "type")]
+    enum Change {
+        Seen { address: std::net::IpAddr },
+    }
+    let node = alone().await;
+    let room = node.open_room(&"general".parse().unwrap()).await.unwrap();
+    let refusal = room.log(KIND).append(&Change::Seen { address: [10, 0, 0, 1].into() }).await.unwrap_err();
+    assert!(refusal.to_string().contains("cannot read it back"), "{refusal}");
+    assert_eq!(stored(&room).await, []);
+    node.shutdown().await;
+}
+
+#[tokio::test]
+async fn new_records_do_not_hold_up_a_late_one() {
+    let node = alone().await;
+    let room = node.open_room(&"general".parse().unwrap()).await.unwrap();
+    let mut reader = Reader::of(&room);
+    append(&room, &[10]).await;
+    while reader.take().await != LogItem::Current {}
+    room.import(vec![signed(room.slot.id, 1, 1000)]).await.unwrap();
+    append(&room, &[11]).await;
+    while reader.values.last() != Some(&Some(11)) {
+        reader.take().await;
+    }
+    assert_eq!(reader.values, [Some(1), Some(10), Some(11)]);
+    node.shutdown().await;
+}
+
+#[tokio::test]
+async fn removed_member_is_told_and_adds_nothing_to_what_is_carried_over() {
+    let ann = online().await;
+    let cyd = on_loopback().start().await.unwrap();
+    let at_ann = ann.create_private(&"till".parse().unwrap()).await.unwrap();
+    let at_cyd = cyd.accept(ann.invitation(at_ann.name()).await.unwrap().expose()).await.unwrap();
+    append(&at_cyd, &[1]).await;
+    carry(&at_cyd, &at_ann).await;
+    let mut at_cyds_end = Reader::of(&at_cyd);
+    at_cyds_end.reach(&[Some(1)]).await;
+
+    let successor = ann.replace_private(at_ann.name(), &[]).await.unwrap();
+    let LogItem::Continued { earlier } = Reader::of(&successor).notice().await else { panic!("no earlier room") };
+    let earlier = ann.open_room(&earlier).await.unwrap();
+    append(&at_cyd, &[2]).await;
+    carry(&at_cyd, &earlier).await;
+    let mut reader = Reader::of(&earlier);
+    reader.notice().await;
+    assert_eq!(reader.values, [Some(1)]);
+
+    carry(&earlier, &at_cyd).await;
+    let LogItem::Moved(moved) = at_cyds_end.notice().await else { panic!("no move") };
+    assert_eq!(moved.by.author, ann.author());
+    ann.shutdown().await;
+    cyd.shutdown().await;
+}
+
+#[tokio::test]
 async fn reader_has_all_records_when_it_is_told_of_the_successor() {
     let node = alone().await;
     let room = node.create_private(&"till".parse().unwrap()).await.unwrap();
@@ -221,6 +303,8 @@ async fn reader_has_all_records_when_it_is_told_of_the_successor() {
 
     assert_eq!(reader.notice().await, LogItem::Replaced { successor: room.name().clone() });
     assert_eq!(reader.values, [Some(1), Some(2)]);
+    let refusal = room.log(KIND).append(&3).await.unwrap_err();
+    assert!(refusal.to_string().contains("has moved to a new room"), "{refusal}");
 
     // A program that was not running finds its way back.
     let successor = node.open_room(room.name()).await.unwrap();

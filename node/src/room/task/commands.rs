@@ -93,6 +93,12 @@ impl RoomTask {
                 self.handle_written().await?;
             }
             // Answered once the status includes everything written before.
+            RoomCommand::CompareAnew { reply } => {
+                self.replica.compare_anew();
+                self.give_to_replica(Input::Tick).await?;
+                self.show_status();
+                reply.send(Ok(())).ok();
+            }
             RoomCommand::AwaitCommands { reply } => {
                 self.handle_written().await?;
                 self.show_status();

@@ -19,7 +19,7 @@ enum KeyRole {
 }
 
 /// Where requests have a key, or a list of keys.
-const KEY_FIELDS: [(&[&str], KeyRole); 19] = [
+const KEY_FIELDS: [(&[&str], KeyRole); 20] = [
     (&["key"], KeyRole::Message),
     (&["to"], KeyRole::Message),
     (&["post", "to"], KeyRole::Message),
@@ -31,6 +31,7 @@ const KEY_FIELDS: [(&[&str], KeyRole); 19] = [
     (&["last"], KeyRole::Place),
     (&["up_to"], KeyRole::Place),
     (&["before"], KeyRole::Place),
+    (&["after"], KeyRole::Place),
     (&["which", "before"], KeyRole::Place),
     (&["which", "after"], KeyRole::Place),
     (&["page", "before"], KeyRole::Place),

@@ -190,6 +190,18 @@ impl Relays {
         self.exchange_with(addresses).await
     }
 
+    /// Returns whether a room has a relay, and has just read its mailbox to the end.
+    pub(in crate::node) async fn fetch_now(self: &Arc<Self>, room: &RoomName) -> bool {
+        if self.relay_of(room).is_none() {
+            return false;
+        }
+        let start = tokio::time::Instant::now();
+        let statuses = self.exchange_of(std::slice::from_ref(room)).await;
+        // After a timeout, the statuses are those of an earlier exchange.
+        let has_timed_out = start.elapsed() >= EXCHANGE_WAIT;
+        !has_timed_out && statuses.iter().any(|status| status.room == *room && status.is_fetched)
+    }
+
     /// Waits for the links to these addresses, and exchanges mail with all relays.
     async fn exchange_with(self: &Arc<Self>, addresses: Vec<RelayAddress>) -> Vec<RoomRelay> {
         if let Some(links) = self.network.links()
