@@ -6,26 +6,27 @@ import { exactWords } from "./notices.js";
 /** @import { Button, Operations, Output, Question } from "./types.js" */
 /** @typedef {(button: Button, room?: string) => Promise<unknown>} Command Presses a button, and shows what came of it. */
 
-/** The program's words for these errors send the reader to a terminal. */
-const OWN_WORDS = [
-  {
-    mark: "`distchat id` prints",
-    text: "Nobody with this name was found. Choose a person from the list, or pass an invitation on yourself.",
-  },
-  {
-    mark: "`distchat relay` prints",
-    text: "This is not a relay’s address, or it has a typo or is cut off. Whoever runs the relay has the whole one.",
-  },
-];
+/**
+ * The program's words for some errors send the reader to a terminal.
+ * @type {(problem: Problem) => string}
+ */
+function wordsFor({ code, message, notice }) {
+  if (code === "unknown-person")
+    return "Nobody with this name was found. Choose a person from the list, or pass an invitation on yourself.";
+  // A relay's refusal has the same code, and must keep its reason.
+  const isMalformedAddress = code === "bad-relay" && message.includes("HOST:PORT");
+  if (isMalformedAddress)
+    return "This is not a relay’s address, or it has a typo or is cut off. Whoever runs the relay has the whole one.";
+  return exactWords(notice);
+}
 
 /** @type {(request: Operations["press"]["takes"]) => Promise<Output>} */
 async function send(request) {
   try {
     return await call("press", request);
   } catch (error) {
-    if (!(error instanceof Problem)) throw error;
-    const own = OWN_WORDS.find(({ mark }) => error.message.includes(mark));
-    throw new Problem(error.code, own?.text ?? exactWords(error.notice));
+    if (error instanceof Problem) throw new Problem(error.code, wordsFor(error));
+    throw error;
   }
 }
 

@@ -6,7 +6,7 @@ import { Lobby } from "./attention/lobby.js";
 import { notifyOfLines, notifyOfPush } from "./attention/notifier.js";
 import { GuestPositions, Positions, shownCount } from "./attention/positions.js";
 import { press } from "./buttons.js";
-import { Composer } from "./composer/composer.js";
+import { Composer, composerOf } from "./composer/composer.js";
 import { Drafts } from "./composer/drafts.js";
 import { Outbox, Partners } from "./composer/outbox.js";
 import { Target } from "./composer/target.js";
@@ -57,8 +57,10 @@ export class Chat {
   #tab;
   positions;
   #partners;
+  /** @type {Outbox} */
   #outbox;
   drafts;
+  /** @type {Composer} */
   #composer;
   typing;
   /** @type {Transcript | null} */
@@ -91,6 +93,8 @@ export class Chat {
     });
     this.#outbox = new Outbox(state.me, this.#partners, {
       mayStore: (room, text) => this.drafts.mayStore(room, text),
+      resume: (room, text, { input, thread }) =>
+        !!(thread ? composerOf(thread) : this.#composer)?.resume(room, text, input),
       giveBack: (room, text, thread) => {
         if (thread) this.drafts.giveBack(room, text, thread);
         else this.#composer.giveBack(room, text);
@@ -176,7 +180,13 @@ export class Chat {
 
   /** @type {(item: import("./composer/outbox.js").Item, text: string) => Promise<void>} */
   async #offerFile({ room, input, thread }, text) {
-    if (!room) return;
+    const { offer } = await import("./files/preview.js");
+    // After a wait, the user may be typing something else, which the dialog would take for its caption.
+    const isBusy = this.drafts.get(room ?? "", thread) !== text || !!document.querySelector("dialog[open]");
+    if (room !== this.room || isBusy) {
+      errorToast(`A text is too long for a message. It is a draft in ${roomLabel(room ?? "")}: send it again there.`);
+      return;
+    }
     const to = "post" in input && "to" in input.post ? input.post.to : undefined;
     const sent = () => {
       this.drafts.takeBack(room, text, thread);
@@ -184,7 +194,7 @@ export class Chat {
     };
     const note = "This text is too long for a message. You can share it as a file.";
     const file = new File([text], "message.txt", { type: "text/plain" });
-    (await import("./files/preview.js")).offer(this.reader(room), [file], { to, isInThread: !!thread, note, sent });
+    offer(this.reader(room), [file], { to, isInThread: !!thread, note, sent });
   }
 
   /** Returns the lines that a typed command may be about. */
@@ -509,7 +519,7 @@ export class Chat {
   }
 
   #showUnreadReplies() {
-    this.#transcript?.showUnreadReplies(this.#guestReplies?.counts ?? this.inbox.cards);
+    this.#transcript?.showUnreadReplies(this.#guestReplies?.counts ?? this.inbox.parts);
   }
 
   #findMissedReplies() {

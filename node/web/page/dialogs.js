@@ -14,7 +14,13 @@ const REFRESH_MS = 500;
 const dialog = /** @type {HTMLDialogElement} */ (byId("dialog"));
 let current = new AbortController();
 dialog.addEventListener("close", () => {
-  if (!dialog.open) current.abort();
+  if (dialog.open) return;
+  current.abort();
+  // After a click in the dialog, Chromium gives an input the focus back, but no caret. Keys would then do nothing.
+  const focused = document.activeElement;
+  if (!(focused instanceof HTMLTextAreaElement || focused instanceof HTMLInputElement)) return;
+  focused.blur();
+  focused.focus();
 });
 // An error is about the last attempt. Enter in a form also clicks its button.
 dialog.addEventListener(

@@ -1,17 +1,20 @@
 //! A laptop is stolen. All work at home, and meet only through the relay.
 
 use distchat_tests::{
-    Key, Launch, Machine, Terminal,
+    Browser, Key, Launch, Machine, Terminal,
     helpers::{
         command::{
             assert_has, assert_refused, attempt, author, find_line, first_of_kind, patient, run, run_plain, string_of,
         },
         devices::link,
         disk::is_on_disk,
+        page::{DESKTOP, Server, assert_accessible},
         relay::{LocalRelay, remote},
         screen::{answer, enter, sit, stop, wait_posted},
         team::{GENERAL, create_remote_team, create_room, fetch},
+        wait::eventually,
     },
+    skip,
 };
 
 use super::{joining_by_mail::leave_request, members};
@@ -100,6 +103,38 @@ fn one_command_each_and_one_question_for_each_contact() {
     wait_posted(&chat, "from a chat");
     stop(&mut chat);
     assert_eq!(fetch(bob, "dm/dan"), ["from a chat"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn admin_replaces_the_key_and_answers_the_question_on_the_page() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let team = team();
+    retire(&team.bob);
+    let server = Server::start(team.ann.clone(), &["--port", "0"]);
+    let mut page = Browser::open(&Machine::loopback(), &server.url, DESKTOP);
+    page.click_on(".team-name button");
+    page.click_text_in("#dialog", "Somebody has lost a computer");
+    page.fill_labelled("Whose computer is lost", "bob");
+    page.fill_labelled("The new key", &author(&team.bob));
+    assert_accessible(&mut page);
+    page.click("Replace the key");
+    page.click_on("#dialog .answer");
+    page.wait_text_in(".results", "with the new key");
+    page.press("Escape");
+    fetch(&team.bob, GENERAL);
+
+    page.click_on("#rooms [data-id='dm/bob']");
+    page.say("from the page");
+    page.click_text_in("#dialog .answer", "use the new key");
+    page.wait_line("from the page");
+    eventually("the new key gets it", || {
+        attempt(&team.bob, &["history", "dm/ann", "--sync"]).stdout.concat().contains("from the page")
+    });
+    attempt(&team.stolen, &["history", GENERAL, "--sync", "--linger", "2"]);
+    assert!(!is_on_disk(&team.stolen, "from the page"));
 }
 
 #[test]

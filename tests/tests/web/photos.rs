@@ -78,3 +78,13 @@ fn backup_is_refused_under_any_name() {
     let (_, response) = request_with(address, "POST /file?room=general&name=photo.jpg", &[&guest, &length], start);
     assert!(response.contains("is a backup of a profile"), "{response}");
 }
+
+#[test]
+fn file_of_a_guest_cannot_be_a_reply() {
+    let server = Server::on_loopback(Machine::loopback().chat("ann"));
+    let (address, code) = parts(&server.guest_url);
+    let guest = cookie(request(address, &format!("POST /join?code={code}&name=Cem"), &[]));
+    let target = format!("POST /file?room=general&name=a.txt&to={}", "0".repeat(80));
+    let (status, _) = request_with(address, &target, &[&guest, "Content-Length: 0"], b"");
+    assert_eq!(status, 403);
+}

@@ -61,6 +61,11 @@ export class Inbox extends EventTarget {
     this.#chat = chat;
   }
 
+  /** The program's cards: one for each thread, and for each message outside of threads. */
+  get parts() {
+    return this.cards.flatMap((card) => card.parts);
+  }
+
   get unread() {
     const cards = this.cards.filter((card) => card.unread > 0);
     const invitations = this.waiting.filter(({ id }) => id);

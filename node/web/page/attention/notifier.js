@@ -32,7 +32,7 @@ const claim = (key) => void call("notified", { key }).catch(tryLater);
 
 /** @type {(chat: Chat, room: string, line: Line) => Promise<boolean>} */
 async function isStillUnread(chat, room, line) {
-  const card = chat.inbox.cards.find((card) =>
+  const card = chat.inbox.parts.find((card) =>
     card.thread ? card.thread === line.thread : card.line.key === line.key,
   );
   if (card) return card.unread > 0;

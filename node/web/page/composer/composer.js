@@ -19,7 +19,8 @@ import { asTyped, readTyped } from "./commands.js";
  * @property {boolean} [isInThread]
  * @property {string} [caption]
  * @property {string} [note] Why they are offered.
- * @property {() => void} [sent] Runs once the first is shared.
+ * @property {(caption: string) => void} [sent] Runs once the first is shared.
+ * @property {(caption: string) => void} [cancelled] Runs if none is.
  */
 
 /** The keyboard is probably on the screen. Its Enter is the only way to a new line, and is easily hit by mistake. */
@@ -41,6 +42,9 @@ function isSendKey({ key, ctrlKey, metaKey, shiftKey }, { value, selectionStart 
 /** @type {Map<string, {context: Context, text: string}>} The replies and edits that were begun in other rooms and threads. */
 const unfinished = new Map();
 
+/** @type {WeakMap<Input, Context>} For the inputs that may yet return unsent. */
+const sentContexts = new WeakMap();
+
 /** update.js does not reload the page while an element has this attribute. */
 const protectUnfinished = () => byId("text").toggleAttribute("data-unsaved", unfinished.size > 0);
 
@@ -61,6 +65,9 @@ export function composerAt(target) {
   const isThreadMeant = isInPanel || coversChat();
   return isThreadMeant && ofThread ? ofThread : ofRoom;
 }
+
+/** @type {(thread: string) => Composer | undefined} */
+export const composerOf = (thread) => (ofThread?.thread === thread ? ofThread : undefined);
 
 export class Composer {
   #form;
@@ -127,6 +134,10 @@ export class Composer {
     });
   }
 
+  get thread() {
+    return this.#thread;
+  }
+
   focus() {
     this.#input.focus();
   }
@@ -143,13 +154,25 @@ export class Composer {
     const isCaption = !typed.startsWith("/") && typed.length <= MAX_CAPTION;
     const caption = isCaption ? typed : "";
     const room = this.#room;
-    const sent = () => {
+    /** @param {string} sentCaption */
+    const sent = (sentCaption) => {
+      // Whoever has cleared the caption wants to send the text on its own.
+      const keepsText = caption.trim() !== "" && sentCaption.trim() === "";
+      if (keepsText) return;
       this.#drafts.takeBack(room, caption, this.#thread);
       if (room !== this.#room) return;
       this.showDraft();
       if (to && this.#context?.line.key === to) this.#endContext();
     };
-    return { to, isInThread, caption: caption.trim(), sent };
+    /** @param {string} edited */
+    const cancelled = (edited) => {
+      const hasNewWords = isCaption && edited.trim() !== "" && edited !== caption.trim();
+      if (!hasNewWords) return;
+      this.#drafts.takeBack(room, caption, this.#thread);
+      this.#drafts.giveBack(room, edited, this.#thread);
+      if (room === this.#room) this.showDraft();
+    };
+    return { to, isInThread, caption: caption.trim(), sent, cancelled };
   }
 
   /** @param {string} selector */
@@ -249,6 +272,23 @@ export class Composer {
   }
 
   /**
+   * Returns an edit or a reply that was not sent, as what it was. Returns false if something else has been begun there since.
+   * @type {(room: string, text: string, sent: Input) => boolean}
+   */
+  resume(room, text, sent) {
+    const context = sentContexts.get(sent);
+    const isShown = room === this.#room;
+    const hasOtherContext = isShown ? this.#context !== null : unfinished.has(room);
+    const wouldJoinDraft = context?.kind === "reply" && this.#drafts.get(room, this.#thread) !== "";
+    if (!context || hasOtherContext || wouldJoinDraft) return false;
+    if (context.kind === "reply") this.#drafts.keep(room, text, this.#thread);
+    unfinished.set(this.#thread ?? room, { context, text });
+    protectUnfinished();
+    if (isShown) this.open(room);
+    return true;
+  }
+
+  /**
    * Moves what was typed behind a command to the room that the command has entered.
    * @type {(from: string, to: string) => void}
    */
@@ -316,6 +356,7 @@ export class Composer {
     const hasShownTarget = !!answered || (this.#target?.check(text) ?? true);
     if (!hasShownTarget) return;
     const target = this.#target?.lineFor(text)?.key;
+    if (this.#context) sentContexts.set(input, this.#context);
     this.#set("");
     this.#endContext();
     send(input, target);

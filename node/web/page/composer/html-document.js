@@ -3,7 +3,6 @@
 // The HTML is parsed into a document without a window, which runs and fetches nothing. So no browser applies its style sheets.
 
 const UNSEEN = "script, style, title, template, noscript, iframe, object, svg, select, comment, [hidden]";
-const HIDING = /(^|[;\s])(display:\s*none|visibility:\s*hidden|mso-hide:\s*all)/i;
 /** Only rules with these properties matter. */
 const READ_PROPERTIES = /display|visibility|mso-hide|font|text-decoration|margin|list-style/i;
 /** Each rule costs a walk through the document. */
@@ -11,6 +10,15 @@ const MAX_RULES = 200;
 
 /** @type {(element: Element) => string} */
 export const cssOf = (element) => element.getAttribute("style") ?? "";
+
+/** @type {(element: Element, property: string) => string | undefined} */
+const valueOf = (element, property) => new RegExp(`(?:^|[;\\s])${property}:\\s*(\\w+)`, "i").exec(cssOf(element))?.[1];
+
+/** @type {(element: Element) => boolean} */
+function isHidden(element) {
+  const hasNoBox = valueOf(element, "display") === "none" || valueOf(element, "mso-hide") === "all";
+  return hasNoBox || valueOf(element, "visibility") === "hidden" || element.matches(UNSEEN);
+}
 
 /**
  * Returns the selector and the declarations of each rule, except those for other media, such as print.
@@ -55,8 +63,7 @@ function applySheets(pasted) {
 export function shownPart(html) {
   const pasted = new DOMParser().parseFromString(html, "text/html");
   applySheets(pasted);
-  for (const element of pasted.body.querySelectorAll("*"))
-    if (element.matches(UNSEEN) || HIDING.test(cssOf(element))) element.remove();
+  for (const element of pasted.body.querySelectorAll("*")) if (isHidden(element)) element.remove();
   return pasted.body;
 }
 
@@ -74,12 +81,21 @@ const lettersOf = (text) =>
     .replace(/[^\p{L}\p{N}]/gu, "");
 
 /**
- * Whether the document has words that the clipboard's plain text lacks. They were hidden in some other way.
+ * Whether the document and the clipboard's plain text have other words. Then something was hidden or shown in a way that only a
+ * browser would see.
  * @type {(body: HTMLElement, plain: string) => boolean}
  */
-export function saysMoreThan(body, plain) {
-  const letters = lettersOf(plain);
-  return textNodesOf(body).some((node) => !letters.includes(lettersOf(node.data)));
+export function differsFrom(body, plain) {
+  const plainLetters = lettersOf(plain);
+  const hasMore = textNodesOf(body).some((node) => !plainLetters.includes(lettersOf(node.data)));
+  // The plain text may have the descriptions of pictures, and addresses.
+  const described = [...body.querySelectorAll("img, a")].map(
+    (element) => element.getAttribute("alt") ?? element.getAttribute("href"),
+  );
+  const letters = lettersOf([body.textContent, ...described].join(""));
+  // The plain text also has the labels of lists, which are shorter.
+  const words = plain.match(/\p{L}{4,}/gu) ?? [];
+  return hasMore || words.some((word) => !letters.includes(lettersOf(word)));
 }
 
 /**
@@ -88,6 +104,8 @@ export function saysMoreThan(body, plain) {
  */
 export function hasGapBelow(element) {
   if (!element.matches("p, h1, h2, h3, h4, h5, h6, blockquote") || element.closest("li")) return false;
+  const isListItemOfWord = cssOf(element).includes("mso-list");
+  if (isListItemOfWord) return false;
   const [, property, value = ""] = /(?:^|[;\s])(margin|margin-bottom):([^;]*)/.exec(cssOf(element)) ?? [];
   if (!property) return true;
   // The shorthand has the top first, and the bottom third if it differs.

@@ -3,7 +3,7 @@
 // Only strings leave that document. In doubt, the clipboard's plain text stays.
 
 import { sleep } from "../dom.js";
-import { cssOf, hasGapBelow, saysMoreThan, shownPart, textNodesOf } from "./html-document.js";
+import { cssOf, differsFrom, hasGapBelow, shownPart, textNodesOf } from "./html-document.js";
 import { markerOf } from "./html-lists.js";
 import { PLAIN, changesMeaning, checkboxOf, shifted, styleOf, withMarkers } from "./html-styles.js";
 
@@ -54,6 +54,11 @@ class Lines {
 
   endParagraph() {
     this.endLine();
+    this.breakLine();
+  }
+
+  /** One empty line stands for any larger gap. */
+  breakLine() {
     const end = this.#runs.slice(-2).map((run) => run.text);
     const hasGap = end.length === 0 || end.join("").endsWith("\n\n");
     if (!hasGap) this.addExact("\n");
@@ -118,7 +123,7 @@ function write(node, lines, outer) {
   const keepsSpaces = outer.keepsSpaces || node.matches("pre") || /white-space(-collapse)?:\s*pre/.test(style);
   const place = { ...outer, keepsSpaces, style: styleOf(node, outer.style) };
 
-  if (node.matches("br")) return lines.addExact("\n");
+  if (node.matches("br")) return keepsSpaces ? lines.addExact("\n") : lines.breakLine();
   if (node instanceof HTMLImageElement) return lines.addWords(emojiOf(node));
   if (node instanceof HTMLLIElement) return lines.addBlock(itemText(node, place));
   const table = node instanceof HTMLTableElement && tableText(node);
@@ -262,7 +267,9 @@ function hasEmphasis(body) {
  */
 function documentText(html, plain) {
   const body = shownPart(html);
-  if (saysMoreThan(body, plain)) return "";
+  // The names and times above this chat's messages are laid out by its style sheet.
+  const isFromChat = body.querySelector(".line .head") !== null;
+  if (isFromChat || differsFrom(body, plain)) return "";
   const hidesAddress = (/** @type {Element} */ link) => addressOf(link) && !showsAddress(link, addressOf(link));
   const hasLink = [...body.querySelectorAll("a")].some(hidesAddress);
   const hasList = body.querySelectorAll("li").length > 1;

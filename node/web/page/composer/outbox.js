@@ -141,6 +141,7 @@ export class Outbox {
    * @param {Partners} partners
    * @param {object} chat
    * @param {(room: string, text: string) => boolean} chat.mayStore
+   * @param {(room: string, text: string, item: Item) => boolean} chat.resume Returns whether it is an edit or a reply again.
    * @param {(room: string, text: string, thread?: string) => void} chat.giveBack
    * @param {(item: Item, output: Output) => void} chat.done
    * @param {(item: Item, text: string) => void} chat.offerFile For a text that is too long, and has returned to its input.
@@ -216,7 +217,9 @@ export class Outbox {
     // An empty line takes the place of a secret. After a reload it fails, and so holds back what follows.
     const stored = this.#items.map((item) => (hasSecret(textOf(item)) ? { ...item, input: { line: "" } } : item));
     this.#tab.set("outbox", JSON.stringify(stored));
-    const waiting = this.#items.filter(textOf).slice(-MAX_SHOWN);
+    // The first one holds up the others.
+    const [first, ...later] = this.#items.filter(textOf);
+    const waiting = first ? [first, ...later.slice(1 - MAX_SHOWN)] : [];
     const shown = [this.#isStalled, waiting.map(({ token }) => token)];
     update(byId("pending"), shown, () => waiting.map((item) => this.#renderWaiting(item)));
   }
@@ -224,7 +227,10 @@ export class Outbox {
   /** @param {Item} item */
   #renderWaiting(item) {
     const cancel = button("Cancel", () => this.#cancel(item), { class: "link", "aria-label": "Cancel sending" });
-    const text = h("span", {}, "Sending: ", h("bdi", {}, textOf(item).slice(0, EXCERPT)));
+    const excerpt = h("bdi", {}, textOf(item).slice(0, EXCERPT));
+    // While it waits, the user may go to another room.
+    const place = this.#isStalled && item.room ? [" to ", h("bdi", {}, roomLabel(item.room))] : [];
+    const text = h("span", {}, "Sending", ...place, ": ", excerpt);
     return h("p", {}, text, this.#isStalled && cancel);
   }
 
@@ -233,6 +239,7 @@ export class Outbox {
     // A command may enter another room, for which the lines behind it were meant.
     if (isCommand(item)) this.#finish(item, null);
     else this.#giveBack([item]);
+    toast(`It is a draft in ${item.thread ? "a thread of " : ""}${roomLabel(item.room ?? "")}.`);
     if (item.again) toast("The connection was lost on its way, so it may have been sent all the same.");
   }
 
@@ -240,8 +247,14 @@ export class Outbox {
   #giveBack(items) {
     this.#items = this.#items.filter((queued) => !items.includes(queued));
     this.#changed();
-    for (const item of [...items].reverse())
-      this.#chat.giveBack(this.#partners.listed(item.room ?? "", item.partner), textOf(item), item.thread);
+    for (const item of [...items].reverse()) {
+      const room = this.#partners.listed(item.room ?? "", item.partner);
+      const text = textOf(item);
+      if (room === item.room && this.#chat.resume(room, text, item)) continue;
+      this.#chat.giveBack(room, text, item.thread);
+      const isEdit = "post" in item.input && item.input.post.do === "edit";
+      if (isEdit) toast("Your edit is a draft now, and would be sent as a new message.");
+    }
   }
 
   async #send() {
@@ -265,13 +278,15 @@ export class Outbox {
   }
 
   /**
-   * Returns null if the item has failed or was cancelled, "later" if it must be tried again, and "too-long" for a message that is.
+   * Returns null if the item has failed or was cancelled, "later" if it must be tried again, and "too-long" if it could be a file.
    * @type {(item: Item) => Promise<Output | null | "later" | "too-long">}
    */
   async #attempt(item) {
     const { again } = item;
     // From now on the item may have arrived. That is stored first, in case the page is reloaded.
     item.again ||= isConnected();
+    // What is on its way cannot be cancelled.
+    if (isConnected()) this.#isStalled = false;
     this.#changed();
     try {
       return await submit(item, again);

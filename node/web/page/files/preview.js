@@ -5,7 +5,7 @@ import { call } from "../connection.js";
 import { openDialog } from "../dialogs.js";
 import { attempt, button, byteSize, errorToast, h } from "../dom.js";
 import { exactWords } from "../notices.js";
-import { roomLabel } from "../words.js";
+import { isGroup, roomLabel } from "../words.js";
 import { extensionOf, kindOf } from "./media.js";
 import { UncheckedPosition, audienceWarning, destination, upload } from "./send.js";
 
@@ -111,8 +111,12 @@ class Preview {
       this.#question,
       picker,
     );
-    const place = this.#accompaniment.isInThread ? "this thread of " : "";
-    this.#dialog = openDialog(`Share in ${place}${roomLabel(reader.room)}`, form);
+    const preposition = reader.kind === "direct" || isGroup(reader.room) ? "with" : "in";
+    const place = this.#accompaniment.isInThread ? "in this thread of" : preposition;
+    this.#dialog = openDialog(`Share ${place} ${roomLabel(reader.room)}`, form);
+    this.#dialog.closed.addEventListener("abort", () => {
+      if (this.#shared.length === 0) accompaniment.cancelled?.(this.#caption.value);
+    });
     this.#caption.setSelectionRange(this.#caption.value.length, this.#caption.value.length);
     void attempt(this.#warning.refresh);
   }
@@ -244,7 +248,7 @@ class Preview {
     }
     // Only the first file has the caption.
     this.#caption.value = "";
-    if (this.#shared.length === 0) sent?.();
+    if (this.#shared.length === 0) sent?.(caption);
     this.#shared.push(file.name);
     this.#remove(file);
   }

@@ -24,6 +24,12 @@ function rank({ name, label = name, isGroup }, wanted) {
   return 2;
 }
 
+/** @type {(room: {name: string, kind: string}) => import("../dom.js").Child} */
+function markOf({ name, kind }) {
+  if (kind !== "direct") return lockOf(name);
+  return h("small", {}, isGroup(name) ? "group message" : "direct message");
+}
+
 /** @param {import("../chat.js").Chat} chat */
 export async function showSwitcher(chat) {
   // Rooms with mentions, then unread ones, then the rest, and last the current room.
@@ -36,7 +42,7 @@ export async function showSwitcher(chat) {
       // The digits in the name of a private room would match by chance.
       name: privateRooms.has(room.name) ? room.shown : room.name,
       isGroup: isGroup(room.name),
-      mark: isGroup(room.name) ? h("small", {}, "group message") : lockOf(room.name),
+      mark: markOf(room),
       label: roomLabel(room.name),
       detail: badge(room),
       go: () => chat.open(room.name),
@@ -120,11 +126,15 @@ export async function showSwitcher(chat) {
   const { close } = openDialog("Go to", input, h("div", { class: "places" }, list, none));
 
   const listPeople = async () => {
+    const partners = listedRooms(chat).map(({ name }) => chat.reader(name).partner);
     for (const { author, nick, note, showsKey } of await knownPeople(chat.rooms)) {
       const name = personName({ author, nick });
       const facts = ["direct message", note, showsKey && shortKey(author)];
       const detail = h("small", {}, facts.filter(Boolean).join(" · "));
-      if (author !== chat.me) places.push({ name, detail, go: () => chat.command({ do: "message", author }) });
+      // A conversation keeps the name under which the user first knew its person.
+      const isListed = partners.includes(author) && places.some((place) => place.label === name);
+      if (author !== chat.me && !isListed)
+        places.push({ name, detail, go: () => chat.command({ do: "message", author }) });
     }
     draw();
   };

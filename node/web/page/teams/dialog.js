@@ -49,6 +49,7 @@ export async function showTeam(chat, name, wanted = "Members") {
         title,
         () => {
           wanted = title;
+          dialog.tell([]);
           redraw();
         },
         { "aria-current": title === current && "true" },
@@ -66,6 +67,9 @@ export async function showTeam(chat, name, wanted = "Members") {
   }
 
   dialog.content.classList.add("has-tabs");
+  // Its buttons come and go, and its inputs are seldom what the user has come for.
+  dialog.content.tabIndex = -1;
+  dialog.content.autofocus = true;
   dialog.content.append(head, ...tabs.map((tab) => tab.element));
   dialog.open();
 }

@@ -96,6 +96,10 @@ pub(super) async fn upload(
         }
         guest.charge_post()?;
     } else {
+        if to.is_some() && !site.web.node.capabilities().files_in_threads {
+            let why = "an older version of DistributedChat is still running, whose files cannot be replies: restart it";
+            return Err(Problem::new("node-too-old", why));
+        }
         check_partner(&site.web, room.name(), partner).await?;
         // The owner must not share the profile's own secrets by mistake.
         let profile = site.web.node.directory().map(ToOwned::to_owned);

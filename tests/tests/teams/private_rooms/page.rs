@@ -78,6 +78,10 @@ fn page_makes_private_rooms_and_group_messages() {
 
     bob.expect_count("#rooms .lock", 2);
     bob.wait_containing("body", "ann removed cyd and made a new room");
+    bob.say("by mistake");
+    bob.wait_containing("#dialog", "can still read the old one");
+    bob.click("Cancel");
+    bob.wait_draft("by mistake");
     bob.tap("#show-members");
     bob.click("Leave");
     bob.click("Leave the room");

@@ -14,7 +14,7 @@ const CELLS: &str = r#"<style>a.comment-indicator:hover + comment { display:bloc
     <td>900<span class="aside">9</span></td></tr></table>"#;
 
 /// The clipboard's plain text, its HTML, and what the input gets.
-const CASES: [(&str, &str, &str); 11] = [
+const CASES: [(&str, &str, &str); 13] = [
     ("Ann\t900", CELLS, "```table\nAnn | 900\n```\n"),
     // Hidden in a way that only a browser would see.
     ("a\tb", "<table><tr><td>a<td>b<span style='font-size:0'>secret</span></table>", "a\tb"),
@@ -24,6 +24,12 @@ const CASES: [(&str, &str, &str); 11] = [
         "One\nTwo",
         "<style>p { margin: 0cm; }</style><p><a href='https://x.org/a'>One</a></p><p>Two</p>",
         "One (https://x.org/a)\nTwo",
+    ),
+    ("a shown", "<style>i { display: none } i.on { display: block }</style>a <i class=on>shown</i>", "a _shown_"),
+    (
+        "a b shown",
+        "<style>#on { display: block } i { display: none }</style>a <b>b</b> <i id=on>shown</i>",
+        "a b shown",
     ),
     ("Do not go", "<p>Do <b>not</b> go</p>", "Do *not* go"),
     ("Heading", "<h1 style='font-weight:700'>Heading</h1>", "Heading"),
@@ -45,8 +51,11 @@ fn paste_has_what_the_document_showed_and_no_more() {
     }
     let machine = Machine::loopback();
     let server = Server::on_loopback(machine.chat("ann"));
+    let bob = machine.chat("bob").room("general").start();
     let mut ann = Browser::open(&machine, &server.url, DESKTOP);
     ann.wait_room("general");
+    bob.say("hello");
+    ann.wait_containing(".line", "bob");
     for (plain, html, expected) in CASES {
         ann.expect_with("sending.pasted", json!([plain, html]), expected);
     }
@@ -61,7 +70,8 @@ fn paste_has_what_the_document_showed_and_no_more() {
     ann.click("Send");
     ann.wait_visible("pre.table");
 
-    ann.say("ask in #general please");
+    // An own line is drawn again when its receipt comes, which would end the selection.
+    bob.say("ask in #general please");
     ann.wait_visible(".text a");
     ann.expect_with("sending.copiedFromChat", json!(["please"]), "ask in #general please");
 }

@@ -83,14 +83,15 @@ fn paste_document(ann: &mut Browser) {
     ann.wait_draft("```table\na | b\n```\n");
 
     let styled = [
-        ("<s>Monday </s>Friday, 10<sup>3</sup> H<sub>2</sub>O", "~~Monday~~ Friday, 10³ H₂O"),
+        ("Monday Friday, 103 H2O", "<s>Monday </s>Friday, 10<sup>3</sup> H<sub>2</sub>O", "~~Monday~~ Friday, 10³ H₂O"),
         (
+            "pack\ngo\n  a\nb",
             "<ul><li><input type=checkbox checked> <b>pack</b><li><input type=checkbox><b>g</b>o</ul><pre>  a\nb</pre>",
             "- [x] *pack*\n- [ ] go\n```\n  a\nb\n```\n",
         ),
     ];
-    for (html, text) in styled {
-        ann.run_with("react.paste", json!(["#text", "Monday Friday, 103 H2O pack go a b", html]));
+    for (plain, html, text) in styled {
+        ann.run_with("react.paste", json!(["#text", plain, html]));
         ann.expect_with("common.inputValue", json!(["#text"]), text);
     }
 
