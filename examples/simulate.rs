@@ -53,6 +53,9 @@ struct Arguments {
     /// Let that crowd come and go, merge with another, and leave.
     #[arg(long, requires = "crowd")]
     changes: bool,
+    /// The milliseconds between the starts of two hosts of that crowd.
+    #[arg(long, default_value_t = 300, conflicts_with = "changes")]
+    interval: u64,
 }
 
 fn main() -> ExitCode {
@@ -60,7 +63,7 @@ fn main() -> ExitCode {
     let result = match (arguments.seed, arguments.crowd) {
         (Some(seed), _) => one(seed, arguments.trace),
         (None, Some(hosts)) if arguments.changes => changes(hosts.into()),
-        (None, Some(hosts)) => crowd(hosts.into()),
+        (None, Some(hosts)) => crowd(hosts.into(), Duration::from_millis(arguments.interval)),
         (None, None) if arguments.links => links(),
         (None, None) => many(&arguments),
     };
@@ -107,8 +110,8 @@ fn links() -> Result<()> {
     Ok(())
 }
 
-fn crowd(hosts: usize) -> Result<()> {
-    let mut hall = Hall::gather(CROWD_SEED, hosts, 1, 0.0);
+fn crowd(hosts: usize, interval: Duration) -> Result<()> {
+    let mut hall = Hall::gather_every(interval, CROWD_SEED, hosts, 1, 0.0);
     println!("{hosts} hosts have started");
     show_cost(&mut hall)?;
     let connections = hall.connections();

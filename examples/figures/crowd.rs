@@ -13,7 +13,6 @@ use distchat_tests::{
     is, is_message, skip,
 };
 
-const START_INTERVAL: Duration = Duration::from_millis(300);
 /// For how long hardly any connection may have been opened before the hosts count as idle.
 const SETTLE: Duration = Duration::from_secs(20);
 /// The length of a measured period: the node's ping interval. Pings cost more than the messages, so each period must have
@@ -26,7 +25,7 @@ const TEAM_SIZE: usize = 5;
 const PATIENCE: Duration = Duration::from_secs(300);
 
 /// Measures the start, single messages, the idle time, and a newcomer. A message that somebody misses ends the run.
-pub(crate) fn run(hosts: usize) -> Result<()> {
+pub(crate) fn run(hosts: usize, start_interval: Duration) -> Result<()> {
     ensure!(hosts >= 2 * TEAM_SIZE, "a crowd has at least {} hosts", 2 * TEAM_SIZE);
     skip::namespaces_available().map_err(Error::msg)?;
     let lan = Lan::new(hosts + 1);
@@ -37,7 +36,7 @@ pub(crate) fn run(hosts: usize) -> Result<()> {
     let mut chats = Vec::new();
     for host in 0..hosts {
         chats.push(Chat::start(lan.host(host).chat("user").room("general")));
-        sleep(START_INTERVAL);
+        sleep(start_interval);
     }
     let time = spread(chats.first().context("no hosts")?, &chats, "first");
     println!("  {hosts} hosts have started after {:.0?}; the first line takes {time:.1?}", start.elapsed() - time);

@@ -31,7 +31,7 @@
 //! | `delivery` | the time from one program's input to another one's output, on a LAN |
 //! | `writer` | one of five programs on a LAN writes `--lines`: in line mode and with `send --lines`, beside Elixir and the floor |
 //! | `slow-link` | `--joiners` nodes fetch `--messages` over one link of `--kbit` and `--round-trip` ms; so does raw TCP |
-//! | `crowd` | `--hosts` programs start on a LAN, with pairs and a team: connections, idle traffic, a line, a newcomer |
+//! | `crowd` | `--hosts` programs start on a LAN, `--interval` ms apart, with pairs and a team: connections, idle traffic, a line, a newcomer |
 //! | `file` | a host fetches `--megabytes` from another, over a link of `--kbit` (0: no limit); so does `scp` or raw TCP |
 //! | `file-class` | `--joiners` hosts fetch `--megabytes` at once, each on a link of `--kbit` |
 //! | `get` | `distchat get` saves `--megabytes`, through a daemon and on its own; so does plain TCP |
@@ -90,7 +90,10 @@ mod typist;
 mod web;
 mod writer;
 
-use std::path::{Path, PathBuf};
+use std::{
+    path::{Path, PathBuf},
+    time::Duration,
+};
 
 use anyhow::{Context, Result, bail};
 use tokio::task::block_in_place;
@@ -148,6 +151,8 @@ struct Options {
     keep: Option<PathBuf>,
     link: slow_link::LinkOptions,
     hosts: Option<usize>,
+    /// The time between the starts of two hosts of a crowd.
+    interval: Duration,
     megabytes: u64,
 }
 
@@ -162,6 +167,7 @@ impl Options {
             keep: None,
             link,
             hosts: None,
+            interval: Duration::from_millis(300),
             megabytes: 20,
         };
         let rows = [&ROWS[..], &relay::ROWS].concat();
@@ -177,6 +183,9 @@ impl Options {
                 }
                 "--joiners" => options.link.joiners = value()?.parse().context("--joiners takes a number")?,
                 "--hosts" => options.hosts = Some(value()?.parse().context("--hosts takes a number")?),
+                "--interval" => {
+                    options.interval = Duration::from_millis(value()?.parse().context("--interval takes a number")?)
+                }
                 "--megabytes" => options.megabytes = value()?.parse().context("--megabytes takes a number")?,
                 "--keep" => options.keep = Some(value()?.into()),
                 "headlines" => {
@@ -278,7 +287,7 @@ async fn main() -> Result<()> {
                 #[cfg(target_os = "linux")]
                 row if row.starts_with("office") => block_in_place(|| office::run(row, options.hosts.unwrap_or(20)))?,
                 row if relay::ROWS.contains(&row) => block_in_place(|| relay::run(row, &scratch))?,
-                "crowd" => block_in_place(|| crowd::run(options.hosts.unwrap_or(60)))?,
+                "crowd" => block_in_place(|| crowd::run(options.hosts.unwrap_or(60), options.interval))?,
                 other => bail!("{other} is no row"),
             }
             std::fs::remove_dir_all(&scratch)?;

@@ -159,4 +159,21 @@ mod other_build {
         hall.confirms_by_more_than_the_peers();
         link(earlier.launch(), &hall.launch(CROWD));
     }
+
+    #[test]
+    #[ignore = "slow"]
+    fn command_catches_up_from_an_earlier_release_in_a_hall() {
+        let program = |host, launch| if host == EARLIER { other(launch) } else { launch };
+        let Some(hall) = Hall::gather(program) else { return };
+        let earlier = &hall.chats[EARLIER];
+        earlier.ask("/private deal", "joined");
+        let partner = hall.launch(CROWD);
+        run(&partner, &["accept", &invitation_to(earlier.launch(), "p/deal")]);
+        for round in 0..10 {
+            let text = format!("offer {round}");
+            earlier.say_and_wait(&text);
+            let history = run(&partner, &["history", "p/deal", "--sync"]);
+            assert!(history.iter().any(|line| line["text"] == text), "round {round}: {history:?}");
+        }
+    }
 }

@@ -12,7 +12,7 @@ use rand::seq::IteratorRandom;
 use self::{host::GENERAL, lan::Lan};
 use crate::net::discovery::hall::Interest;
 
-/// The time between the starts of two hosts.
+/// The usual time between the starts of two hosts.
 const START_INTERVAL: Duration = Duration::from_millis(300);
 /// How long hosts get to settle, and how long they are then measured.
 const SETTLE: Duration = Duration::from_secs(30);
@@ -59,6 +59,12 @@ impl Hall {
     /// `loss` of all mDNS packets.
     #[must_use]
     pub fn gather(seed: u64, hosts: usize, segments: usize, loss: f64) -> Self {
+        Self::gather_every(START_INTERVAL, seed, hosts, segments, loss)
+    }
+
+    /// Like [`Self::gather`], with this time between two starts.
+    #[must_use]
+    pub fn gather_every(interval: Duration, seed: u64, hosts: usize, segments: usize, loss: f64) -> Self {
         let mut hall = Self { lan: Lan::new(seed), private_rooms: Vec::new() };
         hall.lan.loss = loss;
         let mut rooms_of = vec![vec![GENERAL]; hosts];
@@ -71,7 +77,7 @@ impl Hall {
         }
         for (number, rooms) in rooms_of.into_iter().enumerate() {
             hall.lan.start(number % segments, rooms);
-            hall.lan.run_for(START_INTERVAL);
+            hall.lan.run_for(interval);
         }
         hall.lan.run_for(SETTLE);
         hall
