@@ -5,15 +5,19 @@ use super::layout::{HelpRow, row};
 /// How many examples a command shows. `team` would otherwise show those of all its subcommands.
 const MAX_EXAMPLES: usize = 4;
 
+/// How many of the program's examples stand before its commands. They are for somebody who wants to chat.
+pub(super) const FIRST_OF_PROGRAM: usize = 5;
+
 const PROGRAM: &[(&str, &str)] = &[
     ("distchat open", "chat in your browser"),
-    ("distchat --room general", "chat with everybody on this network"),
+    ("distchat --room general --nick Ana", "chat in this terminal"),
+    ("distchat send dm/bo hello", "write to one person"),
+    ("distchat share general photo.jpg", "share a file"),
+    ("distchat doctor", "find out why you see nobody"),
+    ("distchat team create acme", "create a team"),
     ("distchat --room general --name second", "a second profile on this computer"),
     ("distchat --room lobby --room rust", "two rooms; you write in the first"),
     ("distchat --connect 192.168.1.20", "reach a computer on another network"),
-    ("distchat team create acme", "create a team"),
-    ("distchat send dm/ana hello", "write to one person"),
-    ("distchat share general photo.jpg", "share a file"),
     ("echo hello | distchat --room general", "send one message and leave"),
     ("distchat --json --stay < /dev/null", "print what happens, for a program"),
     ("distchat send -h", "show the examples of a command"),

@@ -100,11 +100,14 @@ impl HelpPage {
     pub(super) fn own_text(&self) -> String {
         let commands: Vec<_> =
             self.commands.iter().map(|command| (command.name.clone(), command.summary.clone())).collect();
+        let first_count = if self.is_of_program() { examples::FIRST_OF_PROGRAM } else { self.examples.len() };
+        let (first_examples, more_examples) = self.examples.split_at(first_count);
         [
             paragraphs(&self.description),
             format!("\nUsage: {}\n", self.usage),
-            section("Examples", &self.examples_text()),
+            section("Examples", &layout::columns(first_examples, WIDEST_EXAMPLE)),
             list("Commands", &commands),
+            section("More examples", &layout::columns(more_examples, WIDEST_EXAMPLE)),
             list("Arguments", &self.arguments),
             list("Options", &self.options),
         ]
