@@ -18,7 +18,7 @@ jobs:
     timeout-minutes: 150
     steps:
       - uses: actions/checkout@v5
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v6
         with:
           node-version: 20
       - run: rustup component add clippy rustfmt
@@ -65,7 +65,7 @@ jobs:
         run: apt-get update && apt-get install --yes --no-install-recommends ${{ matrix.tools }}
       - run: rustup target add ${{ matrix.target }}
       - run: node/packaging/release --target ${{ matrix.target }}
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.target }}
           path: target/dist
