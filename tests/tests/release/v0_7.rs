@@ -335,11 +335,11 @@ fn owner_with_a_backup_is_not_reminded() {
     // The reminder is also hidden until the page knows the teams.
     page.click_on(".team-name button");
     page.wait_text_in("#dialog-title", "Team acme");
-    page.wait_hidden("#backup-reminder");
+    page.wait_hidden("#backup-due");
 
     // The backup lacks a later team.
     output(&ann, &["team", "create", "club"]);
-    page.wait_visible("#backup-reminder");
+    page.wait_visible("#backup-due");
 }
 
 #[test]

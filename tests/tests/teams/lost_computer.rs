@@ -129,6 +129,10 @@ fn admin_replaces_the_key_and_answers_the_question_on_the_page() {
     page.click_on("#rooms [data-id='dm/bob']");
     page.say("from the page");
     page.click_text_in("#dialog .answer", "use the new key");
+    // The text waits in the input, and the earlier messages move to an entry of their own.
+    page.expect_count("#rooms [data-id^='dm/bob']", 2);
+    page.wait_draft("from the page");
+    page.click("Send");
     page.wait_line("from the page");
     eventually("the new key gets it", || {
         attempt(&team.bob, &["history", "dm/ann", "--sync"]).stdout.concat().contains("from the page")
