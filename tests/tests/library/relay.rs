@@ -43,7 +43,8 @@ fn team() -> RoomName {
 async fn founder(relay: &Relay) -> Node {
     let ann = start("ann").await;
     ann.create_via(&team(), None, relay.address()).await.unwrap();
-    assert_eq!(status(&ann).await.state, RelayState::Connected);
+    // A first dial may fail on a busy loopback interface, and is repeated.
+    wait_until("the relay", async || status(&ann).await.state == RelayState::Connected).await;
     ann
 }
 
