@@ -60,7 +60,8 @@ try {
   for (const [nick, typed] of SCENE) {
     await pages[nick].fill("#text", typed);
     await pages[nick].press("#text", "Enter");
-    const hasText = typed.replace("/reply ", "");
+    // From its second reply on, a thread shows only as a count.
+    const hasText = typed === SCENE[2][1] ? "2 replies" : typed.replace("/reply ", "");
     for (const page of Object.values(pages)) await page.locator("#log", { hasText }).waitFor();
   }
 
