@@ -317,7 +317,8 @@ async fn reader_has_all_records_when_it_is_told_of_the_successor() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn member_catches_up_and_is_told_of_a_move() {
-    let (ann, bob) = (online().await, online().await);
+    let ann = online().await;
+    let bob = online().await;
     let hers = ann.create_private(&"till".parse().unwrap()).await.unwrap();
     append(&hers, &[1, 2]).await;
     let his = bob.accept(ann.invitation(hers.name()).await.unwrap().expose()).await.unwrap();
