@@ -268,10 +268,15 @@ impl Player {
         let desktop = person.desktop();
         self.world.stop(person.laptop());
         self.world.stop(desktop);
-        if is_removed_first {
+        // The program may be of release 0.7, where the admin removes the old key and invites the new one.
+        let can_replace = self.world.has_command(admin, &["team", "replace"]);
+        if is_removed_first || !can_replace {
             self.remove(admin, person);
         }
         self.world.run(desktop, &["retire", "--yes"]).expect_success();
+        if !can_replace {
+            return self.admit(admin, person);
+        }
         self.read_key(person);
         let key = self.keys[&person].clone();
         self.world.run(admin, &["team", "replace", "acme", person.name(), &key, "--yes"]).expect_success();
