@@ -132,7 +132,9 @@ pub async fn mute(room: &Room, who: Option<&str>, muted: bool) -> Result<Report,
         let nick = |author| members.iter().find(|member| member.author == author).map_or("", |member| &member.nick);
         let names = state.muted(room.name()).map(|author| format!("{}#{}", nick(author), author.short()));
         let list = names.reduce(|list, name| format!("{list}, {name}"));
-        return Ok(Report::Notice(format!("muted here: {}", list.as_deref().unwrap_or("nobody"))));
+        // In other chats, `/mute` alone silences the room.
+        let list = list.as_deref().unwrap_or("nobody; to silence the whole room, use /notify none");
+        return Ok(Report::Notice(format!("muted here: {list}")));
     };
     let mut found = called(&members, who);
     if found.is_empty() {
@@ -228,7 +230,7 @@ mod tests {
         let twin = twin.author.short();
         let renamed = renamed.author.short();
         for (who, muted, expect) in [
-            (None, true, "muted here: nobody"),
+            (None, true, "muted here: nobody; to silence the whole room, use /notify none"),
             (Some("eve"), true, "nobody here is called eve"),
             (Some(&twin[..3]), true, "nobody here is called"),
             (Some("me"), true, "that is you"),
