@@ -17,6 +17,7 @@ pub fn create_team(chats: &[&Chat], options: &str) {
 }
 
 /// Creates `acme` with a relay, and lets the others join. Afterwards all know each other, and no program of theirs runs.
+#[cfg(unix)]
 pub fn create_remote_team(relay_address: &str, owner: &Launch, others: &[&Launch]) {
     run(owner, &["team", "create", "acme", "--via", relay_address]);
     let mut owners_chat = owner.clone().start();
