@@ -2,6 +2,7 @@
 
 use std::{
     collections::BTreeMap,
+    convert::Infallible,
     fmt::Write as _,
     io::{BufRead, BufReader, Read},
     sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError},
@@ -176,9 +177,10 @@ impl Log {
         })
     }
 
-    /// Waits until the program has closed its output, as it does when it ends. Returns whether that happens in time.
-    pub(crate) fn wait_end(&self, within: Duration) -> bool {
-        matches!(self.wait_until::<()>(within, |_| None), Err(WaitError::Ended))
+    /// Waits until the program has closed its output, as it does when it ends. Returns what has ended the wait.
+    pub(crate) fn wait_end(&self, within: Duration) -> WaitError {
+        let Err(end) = self.wait_until::<Infallible>(within, |_| None);
+        end
     }
 
     /// Waits for any event after the mark, but no longer than `within`. For callers that ask again and again.

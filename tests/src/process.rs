@@ -285,8 +285,10 @@ impl Chat {
 
     /// Waits until the program has ended.
     pub fn wait_exit(&mut self, within: Duration) -> ExitStatus {
-        if !self.log.wait_end(within) {
-            self.fail(&format!("it does not end within {within:?}"));
+        match self.log.wait_end(within) {
+            WaitError::Ended => {}
+            WaitError::TooLate => self.fail(&format!("it does not end within {within:?}")),
+            WaitError::Broken(why) => self.fail(&why),
         }
         // The input is closed only now. Closing it earlier could end a program that would not have ended by itself.
         let mut run = self.run.take().expect("the program runs");

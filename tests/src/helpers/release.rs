@@ -32,7 +32,7 @@ pub fn other(launch: Launch) -> Launch {
 }
 
 pub fn has_command(launch: &Launch, command: &str) -> bool {
-    launch.clone().plain().options(["help", command]).run(b"").code == Some(0)
+    launch.clone().plain().options(["help"]).options(command.split(' ')).run(b"").code == Some(0)
 }
 
 #[cfg(target_os = "linux")]

@@ -5,7 +5,7 @@ use std::{
     fs,
 };
 
-use distchat_tests::helpers::{team, wait::eventually};
+use distchat_tests::helpers::{release, team, wait::eventually};
 
 use super::{
     model::Model,
@@ -118,7 +118,14 @@ impl Player {
             Act::Stop => self.world.stop(computer),
             Act::Kill => self.world.kill(computer),
             Act::Admit(person) => self.admit(computer, *person),
-            Act::Remove(person) => self.remove(computer, *person),
+            Act::Remove(person) => {
+                let outcome = self.remove(computer, *person);
+                let may_have_missed_join = self.model.is_beyond_relay(0);
+                if may_have_missed_join && outcome.stderr.contains("the team has no member") {
+                    return false;
+                }
+                outcome.expect_success();
+            }
             Act::LeaveTeam => {
                 self.world.run(computer, &["team", "leave", "acme", "--yes"]).expect_success();
             }
@@ -259,9 +266,9 @@ impl Player {
         self.read_key(person);
     }
 
-    fn remove(&mut self, admin: Computer, person: Person) {
+    fn remove(&mut self, admin: Computer, person: Person) -> Outcome {
         let who = self.name_of(person);
-        self.world.run(admin, &["team", "remove", "acme", &who, "--yes"]).expect_success();
+        self.world.run(admin, &["team", "remove", "acme", &who, "--yes"])
     }
 
     fn replace_key(&mut self, admin: Computer, person: Person, is_removed_first: bool) {
@@ -269,9 +276,9 @@ impl Player {
         self.world.stop(person.laptop());
         self.world.stop(desktop);
         // The program may be of release 0.7, where the admin removes the old key and invites the new one.
-        let can_replace = self.world.has_command(admin, &["team", "replace"]);
+        let can_replace = release::has_command(&self.world.launch(admin), "team replace");
         if is_removed_first || !can_replace {
-            self.remove(admin, person);
+            self.remove(admin, person).expect_success();
         }
         self.world.run(desktop, &["retire", "--yes"]).expect_success();
         if !can_replace {

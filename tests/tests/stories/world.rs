@@ -103,11 +103,6 @@ impl World {
         self.launch(computer).options(words).run(input.as_bytes()).into()
     }
 
-    pub(super) fn has_command(&self, computer: Computer, words: &[&str]) -> bool {
-        let help = self.launch(computer).options(words).options(["--help"]).run(b"");
-        help.code == Some(0)
-    }
-
     pub(super) fn run(&mut self, computer: Computer, words: &[&str]) -> Outcome {
         self.script.line(self.command_line(computer, words));
         self.run_patiently(computer, words, "")
