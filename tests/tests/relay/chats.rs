@@ -75,7 +75,7 @@ fn page_makes_a_room_with_a_relay_and_answers_a_proposal() {
     ann.click_on("#add-room");
     ann.fill_labelled("Room name, or an invitation", "team");
     ann.click_text_in("#audiences", "Only people I invite");
-    ann.fill("#via", &relay.address);
+    ann.fill_labelled("Relay address", &relay.address);
     ann.press_in("#via", "Enter");
     ann.wait_entered("p/team", "team");
     ann.say("anybody?");
