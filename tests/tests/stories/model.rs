@@ -135,6 +135,13 @@ impl Model {
         self.day - day >= RELAY_DAYS
     }
 
+    /// Whether a person's key was replaced, and this computer may not have heard of it.
+    pub(super) fn may_lack_new_key(&self, computer: Computer, person: Person) -> bool {
+        let replaced_at = self.people[&person].key_replaced_at;
+        let unheard = &self.computers[&computer].unheard;
+        unheard.iter().any(|departure| Some(departure.time) == replaced_at)
+    }
+
     pub(super) fn stay(&self, person: Person, room: RoomNumber) -> Option<&Stay> {
         self.rooms.get(&room)?.stays.as_ref()?.get(&person)
     }

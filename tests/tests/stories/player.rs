@@ -120,8 +120,8 @@ impl Player {
             Act::Admit(person) => self.admit(computer, *person),
             Act::Remove(person) => {
                 let outcome = self.remove(computer, *person);
-                let may_have_missed_join = self.model.is_beyond_relay(0);
-                if may_have_missed_join && outcome.stderr.contains("the team has no member") {
+                let is_key_unknown = outcome.stderr.contains("the team has no member");
+                if is_key_unknown && self.model.may_lack_new_key(computer, *person) {
                     return false;
                 }
                 outcome.expect_success();
