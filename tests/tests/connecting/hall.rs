@@ -134,7 +134,7 @@ fn members_of_a_private_room_and_of_a_team_find_each_other() {
 
 #[cfg(all(unix, feature = "full"))]
 mod other_build {
-    use distchat_tests::helpers::release::other;
+    use distchat_tests::helpers::release::{has_command, other};
 
     use super::*;
 
@@ -147,17 +147,23 @@ mod other_build {
         let program = |host, launch| if host == EARLIER { other(launch) } else { launch };
         let Some(hall) = Hall::gather(program) else { return };
         let earlier = &hall.chats[EARLIER];
-        let content = vec![8; LARGE_FILE];
-        share(earlier.launch(), "general", "old.iso", &content);
-        hall.chats[0].wait_for("the file", PATIENCE, |event| is(event, "file"));
-        assert!(get(hall.chats[0].launch(), "general", "old.iso") == content);
-        earlier.send(&format!("/msg {} from before", hall.chats[1].author()));
-        hall.chats[1].wait_text("from before");
+        if has_command(earlier.launch(), "share") {
+            let content = vec![8; LARGE_FILE];
+            share(earlier.launch(), "general", "old.iso", &content);
+            hall.chats[0].wait_for("the file", PATIENCE, |event| is(event, "file"));
+            assert!(get(hall.chats[0].launch(), "general", "old.iso") == content);
+        }
+        if has_command(earlier.launch(), "contacts") {
+            earlier.send(&format!("/msg {} from before", hall.chats[1].author()));
+            hall.chats[1].wait_text("from before");
+        }
 
         hall.carries_long_line_and_large_file();
         hall.carries_direct_messages();
         hall.confirms_by_more_than_the_peers();
-        link(earlier.launch(), &hall.launch(CROWD));
+        if has_command(earlier.launch(), "link") {
+            link(earlier.launch(), &hall.launch(CROWD));
+        }
     }
 
     #[test]
@@ -166,6 +172,9 @@ mod other_build {
         let program = |host, launch| if host == EARLIER { other(launch) } else { launch };
         let Some(hall) = Hall::gather(program) else { return };
         let earlier = &hall.chats[EARLIER];
+        if !has_command(earlier.launch(), "private") {
+            return;
+        }
         earlier.ask("/private deal", "joined");
         let partner = hall.launch(CROWD);
         run(&partner, &["accept", &invitation_to(earlier.launch(), "p/deal")]);
