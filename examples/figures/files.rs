@@ -65,9 +65,9 @@ pub(crate) fn pair(scratch: &Path, bytes: u64, LinkOptions { kilobits, round_tri
         bytes / 1_000_000
     );
     println!("  memory above idle: sender {:.0} MB, fetcher {:.0} MB", grown(sender, idle[0]), grown(fetcher, idle[1]));
-    // Delete the fetcher's folder, so that the disk has space for the baseline's copy. A running node would
-    // still write to it.
+    // A running node would write to its folder while that is deleted.
     drop(chats);
+    // Delete the fetcher's folder, so that the disk has space for the baseline's copy.
     fs::remove_dir_all(scratch.join("1"))?;
     if !is_limited {
         let (copied, synced) = scp(&lan, scratch, &source)?;
