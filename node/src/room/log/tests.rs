@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use distchat_crdt::{Draft, Keypair, RoomId, Timestamp};
 use proptest::{collection::vec, prelude::*};
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 use super::*;
 use crate::{Builder, MAX_CARRY_PAGE, Node, TeamChange};
@@ -94,6 +94,13 @@ async fn append(room: &Room, values: &[u32]) {
 
 async fn carry(from: &Room, to: &Room) {
     to.import(from.export(None, MAX_CARRY_PAGE).await.unwrap().messages).await.unwrap();
+}
+
+async fn await_next_millisecond() {
+    let start_ms = now_ms();
+    while now_ms() <= start_ms {
+        sleep(Duration::from_millis(1)).await;
+    }
 }
 
 async fn colleague(owner: &Node) -> (Node, Room) {
@@ -187,6 +194,8 @@ proptest! {
             append(&at_bob, &before).await;
             carry(&at_bob, &at_ann).await;
             ann.teams().change("acme", TeamChange::Remove(bob.author())).await.unwrap();
+            // Ann is in sync with nobody, so her removal lets all count that is dated up to its millisecond.
+            await_next_millisecond().await;
             append(&at_bob, &after).await;
             carry(&at_bob, &at_cyd).await;
             let mut reader = Reader::of(&at_cyd);
@@ -195,9 +204,8 @@ proptest! {
 
             cyd.set_offline(false).await.unwrap();
             let kept = &all[..before.len()];
-            reader.reach(kept).await;
-            while reader.take().await != LogItem::Current {}
-            assert_eq!(reader.values, kept);
+            // A reset before the removal has arrived replays all records, so `kept` counts only at the end of a replay.
+            while reader.take().await != LogItem::Current || reader.values != kept {}
             assert_eq!(stored(&at_cyd).await, kept);
 
             let mut at_bobs_end = at_bob.log::<u32>(KIND).follow();
