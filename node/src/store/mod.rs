@@ -43,6 +43,7 @@ pub(crate) mod teams;
 mod tests;
 pub(crate) mod threads;
 mod tokens;
+pub(crate) mod unlisted;
 mod writer;
 
 use std::{

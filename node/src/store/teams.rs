@@ -1,16 +1,12 @@
-//! What the history does for teams: it keeps a copy of each roster, finds tips, titles and the members of unlisted rooms,
-//! and ignores what non-members add to lines.
+//! What the history does for teams: it keeps a copy of each roster, finds tips and titles, and ignores what non-members add
+//! to lines.
 //!
 //! If the account's file is lost, or older than the history, the copy still has every entry that the history has seen.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-};
+use std::sync::Arc;
 
 use distchat_crdt::{
     AuthorId, Key, RoomName, Timestamp, Topic,
-    private::MAX_INVITED,
     team::{Entry, Roster, TeamId},
 };
 use rusqlite::{OptionalExtension, Transaction, TransactionBehavior, params};
@@ -22,52 +18,13 @@ use super::{
     rows::{RoomReader, collect},
 };
 use crate::model::{
-    kinds::{ADDED, TITLE},
+    kinds::TITLE,
     team::{
-        GROUP_LABEL, added,
-        returns::{self, Return},
         tenure::Tenure,
         titles::{self, MAX_TITLE_BYTES},
     },
 };
 use crate::util::sorted_map::SortedMap;
-
-/// Among how many messages after somebody's return theirs are looked for. Only release 0.7 writes without being added.
-const MAX_AFTER_RETURN: usize = 2048;
-
-/// How many of a room's *added* messages are read: the oldest.
-const MAX_ADDITIONS: usize = 2048;
-
-/// What the history says about an unlisted room. Of a room that forgets, the anchor has all this.
-#[derive(Default)]
-pub(crate) struct UnlistedFacts {
-    /// Empty if no member has set one.
-    pub(crate) title: String,
-    /// The oldest first. The first one is the creator's.
-    pub(crate) additions: Vec<Addition>,
-    /// Who was added, or has written there. The roster here may not have them all yet.
-    pub(crate) people: BTreeSet<AuthorId>,
-    /// Who has returned to the team, and has neither been added nor written there since. They are not among `people`.
-    pub(crate) returned: BTreeSet<AuthorId>,
-    /// Whether it is a group message whose list of members has not arrived, so that `people` may lack some.
-    pub(crate) lacks_members: bool,
-}
-
-impl UnlistedFacts {
-    pub(crate) fn first_addition_of(&self, author: AuthorId) -> Option<&Addition> {
-        self.additions.iter().find(|addition| addition.added.contains(&author))
-    }
-}
-
-/// An *added* that somebody has written while they were in the team.
-pub(crate) struct Addition {
-    pub(crate) key: Key,
-    pub(crate) by: AuthorId,
-    /// Only those whom the roster knows.
-    pub(crate) added: BTreeSet<AuthorId>,
-    /// One of those whom the roster lacks. That is enough to keep a group message from passing for a smaller one.
-    unknown: Option<AuthorId>,
-}
 
 /// Whether an author's message with this time and sequence number has an effect.
 pub(crate) type Filter = Arc<dyn Fn(AuthorId, Timestamp, u64) -> bool + Send + Sync>;
@@ -149,81 +106,11 @@ impl Store {
         .await
     }
 
-    /// Returns the facts of each of these unlisted rooms, in the same order. The rooms need not be open.
-    pub(crate) async fn unlisted_facts(
-        &self,
-        full_names: Vec<RoomName>,
-        roster: Roster,
-        horizon: Timestamp,
-    ) -> Result<Vec<UnlistedFacts>, StoreError> {
-        let mut all = self.stored_facts(full_names.clone(), roster, horizon).await?;
-        for (name, facts) in full_names.iter().zip(&mut all) {
-            let has_members = facts.additions.iter().any(|addition| addition.added.len() > 1);
-            if name.label() != GROUP_LABEL || has_members {
-                continue;
-            }
-            // Until the creator's *added* arrives, only an invitation says who is in a group message.
-            facts.lacks_members = true;
-            for (message, invitation) in self.unlisted_invitations(name).await? {
-                facts.people.insert(message.author());
-                facts.people.extend(&invitation.invited);
-                let is_whole_list = (1..MAX_INVITED).contains(&invitation.invited.len());
-                if is_whole_list {
-                    facts.lacks_members = false;
-                }
-            }
-        }
-        Ok(all)
-    }
-
     /// Whether any message of a room is stored.
     pub(crate) async fn has_history(&self, full_name: &RoomName) -> Result<bool, StoreError> {
         let Some(room) = self.find_room(full_name).await? else { return Ok(false) };
         let query = "SELECT 1 FROM author WHERE room = ?";
         self.on_reader(move |conn| Ok(conn.prepare_cached(query)?.exists([room.0])?)).await
-    }
-
-    /// Whether an *added* by the user is stored in an unlisted room.
-    pub(crate) async fn has_own_addition(&self, full_name: &RoomName) -> Result<bool, StoreError> {
-        let Some(room) = self.find_room(full_name).await? else { return Ok(false) };
-        let query = format!(
-            "SELECT 1 FROM message INDEXED BY message_kind WHERE room = ? AND {IN_KIND_INDEX} AND kind = ? AND own"
-        );
-        self.on_reader(move |conn| Ok(conn.prepare_cached(&query)?.exists(params![room.0, ADDED])?)).await
-    }
-
-    async fn stored_facts(
-        &self,
-        full_names: Vec<RoomName>,
-        roster: Roster,
-        horizon: Timestamp,
-    ) -> Result<Vec<UnlistedFacts>, StoreError> {
-        let suspects = self.shared.suspects.clone();
-        self.on_reader(move |conn| {
-            let mut find_room = conn.prepare_cached("SELECT no FROM room WHERE name = ?")?;
-            let mut returns = returns::all(&roster);
-            returns.retain(|author, _| roster.team().members.contains_key(author));
-            let mut found = Vec::new();
-            for name in &full_names {
-                let number: Option<i64> = find_room.query_row([name.as_str()], |row| row.get(0)).optional()?;
-                let Some(number) = number else {
-                    found.push(UnlistedFacts::default());
-                    continue;
-                };
-                let reader = RoomReader { conn, room: RoomNo(number), suspects: &suspects, filter: None };
-                let title = last_title(&reader, &roster, Tenure::UpToExclusion, horizon)?;
-                let additions = additions(&reader, &roster)?;
-                let authors = "SELECT author FROM author WHERE room = ?";
-                let mut people: BTreeSet<AuthorId> = collect(conn, authors, [number], |row| row.get(0).map(AuthorId))?;
-                people.extend(additions.iter().flat_map(|addition| &addition.added));
-                people.extend(additions.iter().filter_map(|addition| addition.unknown));
-                let returned = still_outside(&reader, &returns, &people, &additions)?;
-                people.retain(|author| !returned.contains(author));
-                found.push(UnlistedFacts { title, additions, people, returned, lacks_members: false });
-            }
-            Ok(found)
-        })
-        .await
     }
 
     /// Returns the entries of each team, parents first.
@@ -260,7 +147,7 @@ impl Store {
 }
 
 /// Returns the last valid title that somebody has set while they were a member. It is empty if the room has none.
-fn last_title(
+pub(super) fn last_title(
     reader: &RoomReader<'_>,
     roster: &Roster,
     tenure: Tenure,
@@ -287,52 +174,4 @@ fn last_title(
         }
     }
     Ok(last)
-}
-
-/// Returns those of a room's `people` who have neither been added nor written there since their return to the team.
-fn still_outside(
-    reader: &RoomReader<'_>,
-    returns: &BTreeMap<AuthorId, Return>,
-    people: &BTreeSet<AuthorId>,
-    additions: &[Addition],
-) -> Result<BTreeSet<AuthorId>, StoreError> {
-    let written_since = format!(
-        "SELECT 1 FROM (SELECT bytes FROM message WHERE room = ? AND time >= ? ORDER BY time LIMIT {MAX_AFTER_RETURN})
-        WHERE {AUTHOR} = ?"
-    );
-    let mut outside = BTreeSet::new();
-    for (author, last_return) in returns.iter().filter(|(author, _)| people.contains(author)) {
-        let since = Timestamp::from_millis(last_return.invited_ms);
-        let is_added = additions.iter().any(|addition| addition.key.time >= since && addition.added.contains(author));
-        if is_added {
-            continue;
-        }
-        let parameters = params![reader.room.0, since.0.cast_signed(), author.0];
-        let has_written = reader.conn.prepare_cached(&written_since)?.exists(parameters)?;
-        if !has_written {
-            outside.insert(*author);
-        }
-    }
-    Ok(outside)
-}
-
-fn additions(reader: &RoomReader<'_>, roster: &Roster) -> Result<Vec<Addition>, StoreError> {
-    let query = format!(
-        "SELECT time, id, bytes FROM message INDEXED BY message_kind WHERE {IN_KIND_INDEX} AND kind = {ADDED}
-        AND room = ? ORDER BY time, id LIMIT {MAX_ADDITIONS}"
-    );
-    let team = roster.team();
-    let mut statement = reader.conn.prepare_cached(&query)?;
-    let mut rows = statement.query([reader.room.0])?;
-    let mut found = Vec::new();
-    while let Some(row) = rows.next()? {
-        let Some(message) = reader.message(row, 2) else { continue };
-        let Some(named) = added::read(message.body()) else { continue };
-        if Tenure::UpToExclusion.covers(team, message.author(), message.time(), message.seq()) {
-            let unknown = named.iter().copied().find(|author| !team.nicks.contains_key(author));
-            let added = named.into_iter().filter(|author| team.nicks.contains_key(author)).collect();
-            found.push(Addition { key: message.key(), by: message.author(), added, unknown });
-        }
-    }
-    Ok(found)
 }

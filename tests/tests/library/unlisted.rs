@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use distchat_crdt::{AuthorId, Message};
 use distchat_node::{
     Builder, Concern, Event, MAX_CARRY_PAGE, Node, Page, Post, Room, RoomName, Standing, TeamChange, Update,
 };
@@ -238,6 +239,111 @@ async fn offline_member_finds_the_group_by_its_invitation_and_writes_after_a_rem
     let judged: Vec<(&str, bool)> = lines.iter().map(|line| (line.text(), line.after_removal)).collect();
     assert_eq!(judged, [("in time", false), ("too late", true)]);
     for node in [ann, bob, cyd] {
+        node.shutdown().await;
+    }
+}
+
+/// Removes a colleague from the team, and lets them join again.
+async fn remove_and_readmit(owner: &Node, colleague: &Node) {
+    owner.teams().change("acme", TeamChange::Remove(colleague.author())).await.unwrap();
+    let mut updates = colleague.subscribe();
+    while colleague.teams().get("acme").await.unwrap().role.is_some() {
+        timeout(PATIENCE, updates.next()).await.unwrap().unwrap();
+    }
+    join(owner, colleague).await;
+}
+
+/// Waits until a node has posted an *added* that names this many people, and returns it.
+async fn addition_by(node: &Node, room: &Room, people: usize) -> Message {
+    const ADDED: u32 = 20;
+    let is_wanted = |message: &Message| {
+        let named = message.body().len() / size_of::<AuthorId>();
+        message.kind() == ADDED && message.author() == node.author() && named == people
+    };
+    let waiting = async {
+        let mut polls = interval(Duration::from_millis(20));
+        loop {
+            polls.tick().await;
+            let page = room.export(None, MAX_CARRY_PAGE).await.unwrap();
+            let mut messages = page.messages.iter().map(|bytes| Message::decode(bytes).unwrap());
+            if let Some(addition) = messages.find(is_wanted) {
+                return addition;
+            }
+        }
+    };
+    timeout(PATIENCE, waiting).await.expect("the addition is posted")
+}
+
+/// Waits until a node has all that another one has posted in the team's first room, and so has its roster.
+async fn hear_from(node: &Node, other: &Node) {
+    node.set_offline(false).await.unwrap();
+    node.connect(other.listeners().remove(0)).await.unwrap();
+    let general = other.room(&RoomName::parse_local("acme/general").unwrap()).unwrap();
+    general.broadcast("hello").await.unwrap();
+    copy_at(node, &general).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn group_from_before_a_return_is_over_for_a_member_who_has_only_its_invitation() {
+    let ann = start("ann").await;
+    ann.teams().create("acme", None, None).await.unwrap();
+    let cyd = colleague(&ann, "cyd").await;
+    let bob = colleague(&ann, "bob").await;
+    cyd.set_offline(true).await.unwrap();
+    let earlier = bob.teams().group(&[ann.author(), cyd.author()]).await.unwrap();
+    after(earlier.broadcast("lunch?").await.unwrap()).await;
+    remove_and_readmit(&ann, &bob).await;
+    ann.set_offline(true).await.unwrap();
+
+    // Bob passes on his invitation, but nothing of a room that has lapsed for him.
+    hear_from(&cyd, &bob).await;
+    until("the invitation arrives", || cyd.room(earlier.name()).is_some()).await;
+    let group = cyd.teams().group(&[ann.author(), bob.author()]).await.unwrap();
+    assert_ne!(group.name(), earlier.name());
+    assert_eq!(title(&cyd, &earlier).await.unwrap(), "ann, bob (former)");
+    group.broadcast("coffee?").await.unwrap();
+    copy_at(&bob, &group).await;
+    for node in [ann, bob, cyd] {
+        node.shutdown().await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn group_from_before_a_return_stays_over_when_its_invitations_are_repeated() {
+    let ann = start("ann").await;
+    ann.teams().create("acme", None, None).await.unwrap();
+    let dan = colleague(&ann, "dan").await;
+    let cyd = colleague(&ann, "cyd").await;
+    let bob = colleague(&ann, "bob").await;
+    dan.set_offline(true).await.unwrap();
+    let everybody = [bob.author(), cyd.author(), dan.author()];
+    let earlier = bob.teams().group(&everybody).await.unwrap();
+    after(earlier.broadcast("lunch?").await.unwrap()).await;
+    hear_from(&cyd, &bob).await;
+    let earlier_at_cyd = copy_at(&cyd, &earlier).await;
+    addition_by(&cyd, &earlier_at_cyd, 1).await;
+    cyd.set_offline(true).await.unwrap();
+    remove_and_readmit(&ann, &bob).await;
+
+    // Cyd has not heard of that. She invites Dan again, and so names all members after Bob's return.
+    let unaware = cyd.teams().group(&everybody).await.unwrap();
+    assert_eq!(unaware.name(), earlier.name());
+    let repeated_list = addition_by(&cyd, &earlier_at_cyd, everybody.len()).await;
+
+    // Dan gets only that list, and Bob's older invitation.
+    hear_from(&dan, &bob).await;
+    until("the invitation arrives", || dan.room(earlier.name()).is_some()).await;
+    dan.room(earlier.name()).unwrap().import(vec![repeated_list.bytes().to_vec()]).await.unwrap();
+    assert_eq!(dan.teams().existing_group(&everybody).await.unwrap(), None);
+
+    hear_from(&cyd, &bob).await;
+    let group = cyd.teams().group(&everybody).await.unwrap();
+    assert_ne!(group.name(), earlier.name());
+    group.broadcast("coffee?").await.unwrap();
+    copy_at(&bob, &group).await;
+    for node in [ann, bob, cyd, dan] {
         node.shutdown().await;
     }
 }

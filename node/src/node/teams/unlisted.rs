@@ -12,7 +12,7 @@ use crate::{
         private::Person,
         team::{FormerMember, PrivateTeamRoom, titles::letters},
     },
-    store::{Store, StoreError, teams::UnlistedFacts},
+    store::{Store, StoreError, unlisted::UnlistedFacts},
     util::sorted_map::SortedMap,
 };
 

@@ -13,7 +13,7 @@ use crate::{
         update::Update,
     },
     room::{Room, RoomContext, Slot},
-    store::{StoreError, teams::UnlistedFacts},
+    store::{StoreError, unlisted::UnlistedFacts},
 };
 
 /// How many additions of one commit users are told of: the newest.

@@ -84,36 +84,6 @@ impl Store {
         .await
     }
 
-    /// Returns the oldest sent and received invitations to one unlisted room, in order.
-    pub(crate) async fn unlisted_invitations(
-        &self,
-        full_name: &RoomName,
-    ) -> Result<Vec<(Message, Invitation)>, StoreError> {
-        let suspects = self.shared.suspects.clone();
-        let full_name = full_name.clone();
-        let query = format!(
-            "SELECT time, id, bytes, room FROM message INDEXED BY message_kind
-            WHERE room IN (SELECT no FROM room WHERE {CONVERSATIONS}) AND {IN_KIND_INDEX} AND kind = ?
-            AND instr(bytes, ?) > 0 ORDER BY time, id LIMIT {MAX_NEWEST}"
-        );
-        self.on_reader(move |conn| {
-            let mut statement = conn.prepare_cached(&query)?;
-            let mut rows = statement.query(params![kind::INVITATION, full_name.as_str().as_bytes()])?;
-            let mut found = Vec::new();
-            while let Some(row) = rows.next()? {
-                let reader = RoomReader { conn, room: RoomNo(row.get(3)?), suspects: &suspects, filter: None };
-                if let Some(message) = reader.message(row, 2)
-                    && let Some(invitation) = Invitation::read_unlisted(message.body())
-                    && invitation.room == full_name
-                {
-                    found.push((message, invitation));
-                }
-            }
-            Ok(found)
-        })
-        .await
-    }
-
     /// Returns when each author has first and last written their name in this room, or with `None` in each private room.
     pub(crate) async fn named(&self, room: Option<RoomName>) -> Result<Vec<NickTimes>, StoreError> {
         let rooms = match room {

@@ -122,6 +122,7 @@ fn returning_colleague_gets_nothing_new_until_somebody_adds_them() {
     let hr = room_of(&bob, "acme/hr", &[("cyd", &cyd), ("dan", &dan)]);
     let group = room_in(&run(&bob, &["send", "dm/cyd,dan", "lunch?"]));
     fetch(&cyd, &group);
+    fetch(&dan, &group);
     run(&ann, &["team", "remove", "acme", "cyd", "--yes"]);
     fetch(&bob, GENERAL);
     post(&bob, &hr, "while she was away");
@@ -133,7 +134,11 @@ fn returning_colleague_gets_nothing_new_until_somebody_adds_them() {
     assert_has(&run_plain(&bob, &["send", &hr, "after her return"], "", 0), "back in the team, but not in this room");
     assert_has(&run_plain(&cyd, &["history", &hr], "", 0), "you get nothing new here");
     assert_has(&attempt(&cyd, &["send", &hr, "I am back"]).stderr.concat(), "until one of its members adds you");
-    assert_ne!(room_in(&run(&bob, &["send", "dm/cyd,dan", "lunch again?"])), group);
+    let new_group = room_in(&run(&bob, &["send", "dm/cyd,dan", "lunch again?"]));
+    assert_ne!(new_group, group);
+    // Dan's computer has been off since before she left.
+    assert_eq!(room_in(&run(&dan, &["send", "dm/bob,cyd", "me too"])), new_group);
+    assert_eq!(fetch(&cyd, &new_group), ["lunch again?", "me too"]);
 
     // The same holds while they are online together.
     let mut bobs_chat = bob.clone().start();
