@@ -266,6 +266,18 @@ fn colleagues_who_type_the_commands_of_a_team_get_their_login_names() {
 }
 
 #[test]
+fn name_in_a_typed_command_of_a_team_holds_while_a_chat_is_open() {
+    let ana = Machine::loopback().chat("default").env("USER", "login").start();
+    let command = ana.launch().clone().options(["team", "create", "acme", "--nick", "Anna", "--linger", "0"]);
+    let mut terminal = Terminal::start_typed(command, (400, 24));
+    assert_eq!(terminal.wait_exit(), Some(0));
+    eventually("the owner is called Anna", || {
+        let members = serde_json::Value::from(run(ana.launch(), &["team", "members", "acme"]));
+        members.to_string().contains(r#""Anna""#)
+    });
+}
+
+#[test]
 fn classmates_with_one_login_are_told_apart_and_can_be_addressed() {
     let machine = Machine::loopback();
     let students = ["a", "b", "c"].map(|profile| {

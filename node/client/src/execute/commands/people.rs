@@ -87,6 +87,13 @@ pub(super) async fn name_before_meeting(run: &mut Run) -> Result<(), Problem> {
 }
 
 async fn name_in_shell(run: &mut Run) -> Result<(), Problem> {
+    let node = run.node();
+    // A node that runs already was started without this name.
+    if let Some(nick) = &run.context.nick
+        && node.is_attached()
+    {
+        return node.change_state(StateChange::Nick(nick.clone())).await.map(drop);
+    }
     // Only a shell needs this notice: a chat announces the name before the user writes.
     if let Some(login) = name_without_room(run).await? {
         run.notice(format!("you appear as {login}; /nick in the chat changes that")).await;
