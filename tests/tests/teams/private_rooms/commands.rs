@@ -3,9 +3,9 @@
 use distchat_tests::{
     Chat, Key, Launch, Machine, PATIENCE, Terminal,
     helpers::{
-        command::{assert_has, attempt, objects, run, run_plain, texts},
+        command::{assert_has, attempt, objects, patient, run, run_plain, texts},
         disk::is_on_disk,
-        team::{create_room, room_in},
+        team::{accept, create_room, invite, room_in},
         wait::{ask_until, wait_line},
     },
 };
@@ -148,6 +148,23 @@ fn group_message_is_used_again_and_keeps_its_members() {
     assert_has(&attempt(ann.launch(), &["send", "dm/bob,cyd", "hi"]).stderr.concat(), "no longer in the team");
     ask_until(&bob, "/team", "teams", |list| list["teams"][0]["role"].is_null());
     wait_line(bob.launch(), "dm/ann,cyd", "at noon");
+}
+
+#[test]
+#[ignore = "slow"]
+fn first_command_after_a_break_reaches_a_member_who_has_returned_meanwhile() {
+    let [ann, bob, mut cyd] = team_on(&Machine::loopback(), ["ann", "bob", "cyd"]);
+    let earlier = room_in(&run(cyd.launch(), &["send", "dm/ann,bob", "lunch?"]));
+    wait_line(bob.launch(), &earlier, "lunch?");
+    cyd.stop();
+    run(ann.launch(), &["team", "remove", "acme", "bob", "--yes"]);
+    ask_until(&bob, "/team", "teams", |list| list["teams"][0]["role"].is_null());
+    accept(&bob, &invite(&ann));
+
+    let group = room_in(&run(&patient(cyd.launch()), &["send", "dm/ann,bob", "coffee?"]));
+    assert_ne!(group, earlier);
+    cyd.restart();
+    wait_line(bob.launch(), &group, "coffee?");
 }
 
 #[test]

@@ -172,6 +172,15 @@ async fn resolve_group(
     if_no_group: IfNoGroup,
     patience: Duration,
 ) -> Result<RoomName, Problem> {
+    let may_write = if_no_group == IfNoGroup::Create;
+    if may_write
+        && !node.is_attached()
+        && let Ok(group) = groups::find(node, people).await
+        && let Some(team) = group.team()
+    {
+        // A member who has left or returned while this node was off would get nothing there.
+        sync::wait(node, team, patience).await?;
+    }
     if groups::find(node, people).await.is_err() {
         // One of the others may have begun it.
         sync::catch_up_all(node, patience).await?;
