@@ -1,7 +1,7 @@
 //! Finds out from the history who is in an unlisted room of a team.
 //!
-//! Whether somebody who has returned to the team is back in a room follows from the dates that their own node goes by
-//! (`account/teams/returning.rs`). Otherwise the members would write to somebody who gets nothing.
+//! Somebody who has returned to the team keeps their earlier rooms closed (`account/teams/returning.rs`). The members must
+//! not list them there, or they would write to somebody who gets nothing. One who writes there after all has release 0.7.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -29,7 +29,7 @@ use crate::model::{
     },
 };
 
-/// Among how many messages after somebody's return theirs are looked for. Only release 0.7 writes without being added.
+/// Among how many messages after somebody's return theirs are looked for. Only release 0.7 writes without an *added*.
 const MAX_AFTER_RETURN: usize = 2048;
 
 /// How many of a room's *added* messages are read: the oldest.
@@ -56,6 +56,11 @@ pub(crate) struct UnlistedFacts {
 impl UnlistedFacts {
     pub(crate) fn first_addition_of(&self, author: AuthorId) -> Option<&Addition> {
         self.additions.iter().find(|addition| addition.added.contains(&author))
+    }
+
+    fn last_added_at(&self, author: AuthorId) -> Option<Timestamp> {
+        let last = self.additions.iter().rfind(|addition| addition.added.contains(&author));
+        last.map(|addition| addition.key.time)
     }
 
     /// Takes a group message's members from its invitations. Until the creator's *added* arrives, nothing else names them.
@@ -136,18 +141,26 @@ impl FactReader<'_> {
             Some(room) => self.read_messages(room)?,
             None => UnlistedFacts::default(),
         };
+        let is_group = full_name.label() == GROUP_LABEL;
         let has_members = facts.additions.iter().any(|addition| addition.added.len() > 1);
-        if is_group(full_name) && !has_members {
+        let has_anybody_returned = self.returns.keys().any(|author| facts.people.contains(author));
+        let needs_invitations = is_group && (!has_members || has_anybody_returned);
+        let invitations =
+            if needs_invitations { invitations(self.conn, self.suspects, full_name)? } else { Vec::new() };
+        if is_group && !has_members {
             facts.lacks_members = true;
-            let invitations = invitations(self.conn, self.suspects, full_name)?;
             facts.add_invited(&invitations);
         }
 
+        let first_addition = facts.additions.first().map(|addition| addition.key.time);
+        let first_invitation = invitations.first().map(|(message, _)| message.time());
+        let begun_at = first_addition.into_iter().chain(first_invitation).min();
         for (&author, last_return) in self.returns.iter().filter(|(author, _)| facts.people.contains(author)) {
             let returned_at = Timestamp::from_millis(last_return.invited_ms);
-            let added_at = self.decisive_addition(full_name, &facts.additions, author)?;
+            // Nobody is added to a group message later. Its members only repeat the list, even if they know of no return.
+            let added_at = if is_group { begun_at } else { facts.last_added_at(author) };
             let is_added_since = added_at.is_some_and(|added_at| added_at >= returned_at);
-            let is_back = is_added_since || self.has_written_since(room, author, returned_at)?;
+            let is_back = is_added_since || self.has_written_since(room, &facts.additions, author, returned_at)?;
             if !is_back {
                 facts.returned.insert(author);
             }
@@ -174,27 +187,18 @@ impl FactReader<'_> {
         Ok(UnlistedFacts { title, additions, people, ..UnlistedFacts::default() })
     }
 
-    /// Returns when somebody was last added to a private room, or first to a group message.
-    ///
-    /// Nobody is added to a group message later. Its members only repeat the list, also when they have not heard of a return.
-    /// The first *added* may be missing here, so an older invitation counts, too.
-    fn decisive_addition(
+    fn has_written_since(
         &self,
-        full_name: &RoomName,
+        room: Option<RoomNo>,
         additions: &[Addition],
         author: AuthorId,
-    ) -> Result<Option<Timestamp>, StoreError> {
-        let naming_author = additions.iter().filter(|addition| addition.added.contains(&author));
-        let addition_times = naming_author.map(|addition| addition.key.time);
-        if !is_group(full_name) {
-            return Ok(addition_times.max());
+        since: Timestamp,
+    ) -> Result<bool, StoreError> {
+        // Whoever upgrades from release 0.7 posts an *added*, which may come later than the query below looks.
+        let has_posted_addition = additions.iter().any(|addition| addition.by == author && addition.key.time >= since);
+        if has_posted_addition {
+            return Ok(true);
         }
-        let invitations = invitations(self.conn, self.suspects, full_name)?;
-        let invitation_times = invitations.iter().map(|(message, _)| message.time());
-        Ok(addition_times.chain(invitation_times).min())
-    }
-
-    fn has_written_since(&self, room: Option<RoomNo>, author: AuthorId, since: Timestamp) -> Result<bool, StoreError> {
         let Some(room) = room else { return Ok(false) };
         let query = format!(
             "SELECT 1 FROM (SELECT bytes FROM message WHERE room = ? AND time >= ? ORDER BY time LIMIT {MAX_AFTER_RETURN})
@@ -203,10 +207,6 @@ impl FactReader<'_> {
         let parameters = params![room.0, since.0.cast_signed(), author.0];
         Ok(self.conn.prepare_cached(&query)?.exists(parameters)?)
     }
-}
-
-fn is_group(full_name: &RoomName) -> bool {
-    full_name.label() == GROUP_LABEL
 }
 
 fn invitations(

@@ -300,6 +300,7 @@ async fn group_from_before_a_return_is_over_for_a_member_who_has_only_its_invita
     hear_from(&cyd, &bob).await;
     until("the invitation arrives", || cyd.room(earlier.name()).is_some()).await;
     let group = cyd.teams().group(&[ann.author(), bob.author()]).await.unwrap();
+    assert!(cyd.room(earlier.name()).unwrap().lines(Page::Newest(9)).await.unwrap().is_empty());
     assert_ne!(group.name(), earlier.name());
     assert_eq!(title(&cyd, &earlier).await.unwrap(), "ann, bob (former)");
     group.broadcast("coffee?").await.unwrap();
@@ -336,9 +337,13 @@ async fn group_from_before_a_return_stays_over_when_its_invitations_are_repeated
     hear_from(&dan, &bob).await;
     until("the invitation arrives", || dan.room(earlier.name()).is_some()).await;
     dan.room(earlier.name()).unwrap().import(vec![repeated_list.bytes().to_vec()]).await.unwrap();
+    assert_eq!(title(&dan, &earlier).await.unwrap(), "bob (former), cyd");
     assert_eq!(dan.teams().existing_group(&everybody).await.unwrap(), None);
 
     hear_from(&cyd, &bob).await;
+    let mention = earlier_at_cyd.broadcast("@bob, are you here?").await.unwrap().key;
+    let unreached = cyd.teams().unreached(earlier.name(), mention..=mention).await.unwrap();
+    assert!(unreached.iter().any(|person| person.author == bob.author()));
     let group = cyd.teams().group(&everybody).await.unwrap();
     assert_ne!(group.name(), earlier.name());
     group.broadcast("coffee?").await.unwrap();

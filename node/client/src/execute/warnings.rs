@@ -61,7 +61,7 @@ fn of_departure(room: &RoomName, consequence: &Consequence) -> String {
         Consequence::Returned(person) => {
             format!("{facts}; `distchat remove {room} {}` makes a new room, and {dismiss}", person.author.short())
         }
-        Consequence::LacksFiles(..) => format!("{facts}; {dismiss}"),
+        Consequence::GroupIsOver(_) | Consequence::LacksFiles(..) => format!("{facts}; {dismiss}"),
     }
 }
 

@@ -15,9 +15,15 @@ use crate::{
     model::team::returns::{self, Return},
 };
 
-/// Why the user cannot write in a lapsed room.
-pub(super) const LAPSED: &str =
-    "you were in it before you left the team, and get nothing new until one of its members adds you again";
+/// Says why the user cannot write in a lapsed room.
+pub(super) fn why_lapsed(account: &Account, room: Topic) -> String {
+    let remedy = if account.is_group(room) {
+        "so write to the same people to begin a new one"
+    } else {
+        "and get nothing new until one of its members adds you again"
+    };
+    format!("you were in it before you left the team, {remedy}")
+}
 
 impl TeamRecord {
     fn last_return(&self, who: AuthorId) -> Option<Return> {

@@ -8,7 +8,7 @@ use distchat_crdt::{
     team::{Action, EarlierRoom, Role, TeamId, TeamRoom},
 };
 
-use super::{TeamRecord, commands, has_admin_rights, returning::LAPSED, unlisted};
+use super::{TeamRecord, commands, has_admin_rights, returning::why_lapsed, unlisted};
 use crate::{
     account::{
         Account, Step,
@@ -319,7 +319,7 @@ pub(crate) fn refusal(account: &Account, room: Topic) -> Option<String> {
             Some(format!("you have left the team {}; you can still read what you have", record.alias))
         }
         (_, Err(error)) => Some(error.to_string()),
-        _ if account.is_lapsed(room) => Some(LAPSED.to_owned()),
+        _ if account.is_lapsed(room) => Some(why_lapsed(account, room)),
         _ => {
             let is_archived = record.team().rooms.iter().any(|listed| listed.topic == room && listed.is_archived);
             is_archived.then(|| "it is archived; an admin can undo that".to_owned())
@@ -330,7 +330,7 @@ pub(crate) fn refusal(account: &Account, room: Topic) -> Option<String> {
 pub(super) fn check_not_lapsed(account: &Account, room: Topic) -> Result<(), RoomError> {
     match account.rooms.get(room) {
         Some(entry) if account.is_lapsed(room) => {
-            Err(RoomError::Paused { room: entry.alias.name(), why: LAPSED.to_owned() })
+            Err(RoomError::Paused { room: entry.alias.name(), why: why_lapsed(account, room) })
         }
         _ => Ok(()),
     }

@@ -214,7 +214,10 @@ impl Teams {
         let topic = room.slot().access.lineage.topic;
         if account.is_unlisted(topic) {
             let members = Box::pin(room.members(usize::MAX)).await?;
-            let in_room: BTreeSet<AuthorId> = members.iter().map(|member| member.author).collect();
+            let listed: BTreeSet<AuthorId> = members.iter().map(|member| member.author).collect();
+            let mut returned = Box::pin(room.returned_outsiders()).await?;
+            returned.remove(&account.me);
+            let in_room = &listed - &returned;
             outside = &inside - &in_room;
             inside = in_room;
         }

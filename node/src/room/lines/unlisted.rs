@@ -35,6 +35,12 @@ pub(super) async fn facts(slot: &Slot, shared: &RoomContext) -> Result<Option<Un
 }
 
 impl Room {
+    /// Returns who was in an unlisted room before they left the team, has returned to the team, and is not in the room again.
+    pub(crate) async fn returned_outsiders(&self) -> Result<BTreeSet<AuthorId>, StoreError> {
+        let facts = facts(&self.slot, &self.shared).await?;
+        Ok(facts.map(|facts| facts.returned).unwrap_or_default())
+    }
+
     /// Queues the others' additions to an unlisted room for the relay, which may have deleted them. A newcomer needs them to
     /// see who reads along. The user's own are renewed every day.
     pub(crate) async fn renew_additions(&self) -> Result<(), StoreError> {

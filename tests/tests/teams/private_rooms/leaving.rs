@@ -123,6 +123,7 @@ fn returning_colleague_gets_nothing_new_until_somebody_adds_them() {
     let group = room_in(&run(&bob, &["send", "dm/cyd,dan", "lunch?"]));
     fetch(&cyd, &group);
     fetch(&dan, &group);
+    add_hook(&bob, &group, "ci");
     run(&ann, &["team", "remove", "acme", "cyd", "--yes"]);
     fetch(&bob, GENERAL);
     post(&bob, &hr, "while she was away");
@@ -139,6 +140,9 @@ fn returning_colleague_gets_nothing_new_until_somebody_adds_them() {
     // Dan's computer has been off since before she left.
     assert_eq!(room_in(&run(&dan, &["send", "dm/bob,cyd", "me too"])), new_group);
     assert_eq!(fetch(&cyd, &new_group), ["lunch again?", "me too"]);
+    assert_has(&run_plain(&bob, &["send", &group, "still here?"], "", 0), "but not in this group message");
+    assert_has(&run_plain(&bob, &["hook", "list"], "", 0), &format!("distchat hook move {group}"));
+    assert_has(&attempt(&cyd, &["send", &group, "I am back"]).stderr.concat(), "so write to the same people");
 
     // The same holds while they are online together.
     let mut bobs_chat = bob.clone().start();

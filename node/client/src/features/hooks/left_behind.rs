@@ -1,9 +1,10 @@
-//! The user's webhooks in a team's private room whose members have gone on to a fresh one.
+//! The user's webhooks in a team's private room whose members have gone on to a fresh one, or in a group message that is over.
 
 use std::collections::BTreeSet;
 
 use distchat_node::{AuthorId, Move, RoomName};
 
+use crate::features::team::departures::{self, Consequence};
 use crate::features::team::report::name;
 use crate::rpc::Client;
 
@@ -16,10 +17,12 @@ pub(crate) async fn names_in(node: &Client, room: &RoomName) -> Vec<String> {
 /// Returns a warning for each such room, or only for this one.
 pub async fn warnings(node: &Client, only: Option<&RoomName>) -> Vec<String> {
     let mut moves = node.moves().await.unwrap_or_default();
-    moves.retain(|moved| moved.room.team().is_some() && only.is_none_or(|room| moved.room == *room));
-    let old_rooms: BTreeSet<&RoomName> = moves.iter().map(|moved| &moved.room).collect();
+    moves.retain(|moved| moved.room.team().is_some());
+    let mut old_rooms = groups_that_are_over(node).await;
+    old_rooms.extend(moves.iter().map(|moved| moved.room.clone()));
+    old_rooms.retain(|old| only.is_none_or(|room| old == room));
     let mut warnings = Vec::new();
-    for old in old_rooms {
+    for old in &old_rooms {
         let names = names_in(node, old).await;
         if names.is_empty() {
             continue;
@@ -29,6 +32,20 @@ pub async fn warnings(node: &Client, only: Option<&RoomName>) -> Vec<String> {
         warnings.push(format!("your webhooks still post in the old room: {names}; {advice}"));
     }
     warnings
+}
+
+/// Returns the group messages with a webhook that a returned colleague does not get, unless the user has dismissed that.
+async fn groups_that_are_over(node: &Client) -> BTreeSet<RoomName> {
+    let hooks = node.hooks().await.unwrap_or_default();
+    let rooms: BTreeSet<RoomName> = hooks.into_iter().map(|hook| hook.room).collect();
+    let mut over = BTreeSet::new();
+    for room in rooms {
+        let consequences = Box::pin(departures::consequences(node, &room)).await;
+        if consequences.iter().any(|consequence| matches!(consequence, Consequence::GroupIsOver(_))) {
+            over.insert(room);
+        }
+    }
+    over
 }
 
 /// Whoever was left out can make a new room, too. So a room is named only with its creator, and only if it has no rival.

@@ -15,6 +15,8 @@ pub(crate) enum Consequence {
     Lapsed { can_be_added: bool },
     /// A colleague has returned, and is not in the room.
     Returned(Person),
+    /// A colleague has returned, and nobody can add them to a group message.
+    GroupIsOver(Person),
     /// This computer lacks large files of a former member. They are named with their sizes.
     LacksFiles(Person, String),
 }
@@ -27,6 +29,9 @@ impl Consequence {
                 "you get nothing new here, because you have left the team since you were added".to_owned()
             }
             Self::Returned(person) => format!("{} is back in the team, but not in this room", name(person)),
+            Self::GroupIsOver(person) => {
+                format!("{} is back in the team, but not in this group message", name(person))
+            }
             Self::LacksFiles(person, _) => {
                 format!("this room may have lost files when {} left the team", name(person))
             }
@@ -39,6 +44,10 @@ impl Consequence {
             Self::Lapsed { can_be_added: true } => "one of its members can add you again".to_owned(),
             Self::Lapsed { can_be_added: false } => "nobody can add you again, so begin a new one".to_owned(),
             Self::Returned(_) => "if their computer has release 0.7, they read it all the same".to_owned(),
+            Self::GroupIsOver(_) => {
+                "write to the same people by name, which leads to a new one; with release 0.7, they still read this one"
+                    .to_owned()
+            }
             Self::LacksFiles(_, files) => {
                 format!("download them while the relay or another member may have them, or ask their sender: {files}")
             }
@@ -65,8 +74,9 @@ pub(crate) async fn consequences(node: &Client, room: &RoomName) -> Vec<Conseque
         if let Some(files) = list_of(&lacking, former.person.author) {
             consequences.push(Consequence::LacksFiles(former.person.clone(), files));
         }
-        // Nobody writes to an old group message by name any more.
-        if former.has_returned && !private.is_group {
+        if former.has_returned && private.is_group {
+            consequences.push(Consequence::GroupIsOver(former.person));
+        } else if former.has_returned {
             consequences.push(Consequence::Returned(former.person));
         }
     }

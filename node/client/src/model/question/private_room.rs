@@ -38,6 +38,7 @@ fn of_consequence(room: &RoomName, consequence: &Consequence) -> Alert {
             let fresh_room = Answer::to_alert(format!("make a new room without {}", name(person)), remove.into());
             ("/invite, /remove or /dismiss", vec![fresh_room, dismiss])
         }
+        Consequence::GroupIsOver(_) => ("/msg or /dismiss", vec![dismiss]),
         Consequence::LacksFiles(..) => ("/files or /dismiss", vec![dismiss]),
     };
     Alert { hint, answers, ..Alert::notice("former member", room, summary, text) }
