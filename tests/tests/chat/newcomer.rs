@@ -275,6 +275,8 @@ fn name_in_a_typed_command_of_a_team_holds_while_a_chat_is_open() {
         let members = serde_json::Value::from(run(ana.launch(), &["team", "members", "acme"]));
         members.to_string().contains(r#""Anna""#)
     });
+    let command = ana.launch().clone().options(["team", "invite", "acme", "--nick", "Nan", "--linger", "0"]);
+    Terminal::start_typed(command, (400, 24)).wait_text("you still appear as Anna");
 }
 
 #[test]

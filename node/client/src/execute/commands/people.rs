@@ -10,7 +10,7 @@ use crate::features::{devices, private};
 use crate::model::policy::{Asking, Stdin};
 use crate::model::question;
 use crate::model::report::Report;
-use crate::rpc::Problem;
+use crate::rpc::{Client, Problem};
 
 /// How many members are listed at most.
 pub(super) const MAX_LISTED_MEMBERS: usize = 1_000;
@@ -87,18 +87,39 @@ pub(super) async fn name_before_meeting(run: &mut Run) -> Result<(), Problem> {
 }
 
 async fn name_in_shell(run: &mut Run) -> Result<(), Problem> {
-    let node = run.node();
-    // A node that runs already was started without this name.
-    if let Some(nick) = &run.context.nick
-        && node.is_attached()
+    if let Some(nick) = run.context.nick.clone()
+        && run.node().is_attached()
     {
-        return node.change_state(StateChange::Nick(nick.clone())).await.map(drop);
+        return offer_name(run, nick).await;
     }
     // Only a shell needs this notice: a chat announces the name before the user writes.
     if let Some(login) = name_without_room(run).await? {
         run.notice(format!("you appear as {login}; /nick in the chat changes that")).await;
     }
     Ok(())
+}
+
+/// Passes `--nick` to a node that was started without it. A name that the user has already is not replaced in passing.
+async fn offer_name(run: &mut Run, nick: String) -> Result<(), Problem> {
+    let node = run.node();
+    match own_name(&node).await? {
+        None => {
+            node.change_state(StateChange::Nick(nick)).await?;
+        }
+        Some(name) if name != nick => {
+            run.notice(format!("you still appear as {name}; /nick in the chat changes that")).await
+        }
+        Some(_) => {}
+    }
+    Ok(())
+}
+
+/// Returns the name that the user has chosen, or else one that they have posted.
+async fn own_name(node: &Client) -> Result<Option<String>, Problem> {
+    let chosen = node.profile_state().await?.nick;
+    let user = node.find_person(node.author().to_string()).await;
+    let posted = user.ok().and_then(|user| user.nick);
+    Ok(chosen.or(posted))
 }
 
 /// Gives a user without a name their login name, where no room tells whether they have one. Returns it in that case.
@@ -110,9 +131,7 @@ async fn name_without_room(run: &Run) -> Result<Option<String>, Problem> {
         return Ok(None);
     }
     let Some(login) = profile::login_name() else { return Ok(None) };
-    let user = node.find_person(node.author().to_string()).await;
-    let has_posted_name = user.is_ok_and(|user| user.nick.is_some());
-    if has_posted_name || node.profile_state().await?.nick.is_some() {
+    if own_name(&node).await?.is_some() {
         return Ok(None);
     }
     node.change_state(StateChange::Nick(login.clone())).await?;
