@@ -1,7 +1,8 @@
 //! Finds out from the history who is in an unlisted room of a team.
 //!
 //! Somebody who has returned to the team keeps their earlier rooms closed (`account/teams/returning.rs`). The members must
-//! not list them there, or they would write to somebody who gets nothing. One who writes there after all has release 0.7.
+//! not list them there, or they would write to somebody who gets nothing. One who writes there after all is taken to
+//! have release 0.7, which closes no room.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -29,7 +30,7 @@ use crate::model::{
     },
 };
 
-/// Among how many messages after somebody's return theirs are looked for. Only release 0.7 writes without an *added*.
+/// Among how many messages after somebody's return theirs are looked for. Release 0.7 writes without an *added*.
 const MAX_AFTER_RETURN: usize = 2048;
 
 /// How many of a room's *added* messages are read: the oldest.

@@ -38,7 +38,7 @@ pub async fn of_alerts(node: &Client, room: &RoomName) -> Vec<String> {
     for consequence in Box::pin(departures::consequences(node, room)).await {
         warnings.push(of_departure(room, &consequence));
     }
-    if RoomKind::of(room) == RoomKind::TeamPrivate {
+    if RoomKind::of(room).is_unlisted() {
         warnings.extend(Box::pin(left_behind::warnings(node, Some(room))).await);
     }
     if room.is_alias() {

@@ -160,6 +160,8 @@ fn first_command_after_a_break_reaches_a_member_who_has_returned_meanwhile() {
     run(ann.launch(), &["team", "remove", "acme", "bob", "--yes"]);
     ask_until(&bob, "/team", "teams", |list| list["teams"][0]["role"].is_null());
     accept(&bob, &invite(&ann));
+    post(bob.launch(), "acme/general", "I am back");
+    wait_line(ann.launch(), "acme/general", "I am back");
 
     let group = room_in(&run(&patient(cyd.launch()), &["send", "dm/ann,bob", "coffee?"]));
     assert_ne!(group, earlier);

@@ -18,34 +18,30 @@ pub(crate) async fn names_in(node: &Client, room: &RoomName) -> Vec<String> {
 pub async fn warnings(node: &Client, only: Option<&RoomName>) -> Vec<String> {
     let mut moves = node.moves().await.unwrap_or_default();
     moves.retain(|moved| moved.room.team().is_some());
-    let mut old_rooms = groups_that_are_over(node).await;
-    old_rooms.extend(moves.iter().map(|moved| moved.room.clone()));
-    old_rooms.retain(|old| only.is_none_or(|room| old == room));
+    let hooks = node.hooks().await.unwrap_or_default();
+    let mut rooms: BTreeSet<RoomName> = hooks.into_iter().map(|hook| hook.room).collect();
+    rooms.retain(|room| only.is_none_or(|only| room == only));
     let mut warnings = Vec::new();
-    for old in &old_rooms {
-        let names = names_in(node, old).await;
-        if names.is_empty() {
+    for old in &rooms {
+        let advice = if moves.iter().any(|moved| moved.room == *old) {
+            advice(old, &moves, node.author())
+        } else if is_group_over(node, old).await {
+            format!(
+                "once one of you has written in the new group message, `distchat hook move {old} NEW_ROOM` moves them"
+            )
+        } else {
             continue;
-        }
-        let names = names.join(", ");
-        let advice = advice(old, &moves, node.author());
+        };
+        let names = names_in(node, old).await.join(", ");
         warnings.push(format!("your webhooks still post in the old room: {names}; {advice}"));
     }
     warnings
 }
 
-/// Returns the group messages with a webhook that a returned colleague does not get, unless the user has dismissed that.
-async fn groups_that_are_over(node: &Client) -> BTreeSet<RoomName> {
-    let hooks = node.hooks().await.unwrap_or_default();
-    let rooms: BTreeSet<RoomName> = hooks.into_iter().map(|hook| hook.room).collect();
-    let mut over = BTreeSet::new();
-    for room in rooms {
-        let consequences = Box::pin(departures::consequences(node, &room)).await;
-        if consequences.iter().any(|consequence| matches!(consequence, Consequence::GroupIsOver(_))) {
-            over.insert(room);
-        }
-    }
-    over
+/// Whether a room is a group message without a colleague who has returned, and the user has not dismissed that.
+async fn is_group_over(node: &Client, room: &RoomName) -> bool {
+    let consequences = Box::pin(departures::consequences(node, room)).await;
+    consequences.iter().any(Consequence::ends_group)
 }
 
 /// Whoever was left out can make a new room, too. So a room is named only with its creator, and only if it has no rival.

@@ -265,6 +265,9 @@ impl PrivateReport {
             }
             Self::Unawaited(room) => format!("you no longer wait for those in {room}; their invitations stay valid"),
             Self::Relay(relay) => relay.notice(hints),
+            Self::Dismissed(room) if RoomKind::of(room) == RoomKind::Group => {
+                format!("you are no longer warned in {room}")
+            }
             Self::Dismissed(room) => format!("you stay in {room}, with everybody who has been in it"),
             Self::Replaced { room, old } if room.is_conversation() => {
                 format!("{room} now goes to a new key; your earlier messages are in {old}")

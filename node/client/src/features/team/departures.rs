@@ -22,6 +22,10 @@ pub(crate) enum Consequence {
 }
 
 impl Consequence {
+    pub(crate) fn ends_group(&self) -> bool {
+        matches!(self, Self::GroupIsOver(_))
+    }
+
     /// Not yet escaped.
     pub(crate) fn summary(&self) -> String {
         match self {
@@ -45,7 +49,7 @@ impl Consequence {
             Self::Lapsed { can_be_added: false } => "nobody can add you again, so begin a new one".to_owned(),
             Self::Returned(_) => "if their computer has release 0.7, they read it all the same".to_owned(),
             Self::GroupIsOver(_) => {
-                "write to the same people by name, which leads to a new one; with release 0.7, they still read this one"
+                "they read it only if their computer has release 0.7, so write to everybody by name for a new one"
                     .to_owned()
             }
             Self::LacksFiles(_, files) => {

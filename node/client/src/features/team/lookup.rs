@@ -17,6 +17,8 @@ use crate::rpc::{Client, Problem};
 const INVITATION_WAIT: Duration = Duration::from_secs(8);
 /// The same for a name without digits, which is more likely a typo.
 const SHORT_NAME_WAIT: Duration = Duration::from_secs(1);
+/// How long a message to a list of people waits for the team's roster. It is not stored until then.
+const ROSTER_WAIT: Duration = Duration::from_secs(8);
 
 /// What a room is named for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -179,7 +181,7 @@ async fn resolve_group(
         && let Some(team) = group.team()
     {
         // A member who has left or returned while this node was off would get nothing there.
-        sync::wait(node, team, patience).await?;
+        sync::wait(node, team, patience.min(ROSTER_WAIT)).await?;
     }
     if groups::find(node, people).await.is_err() {
         // One of the others may have begun it.

@@ -14,12 +14,14 @@ use crate::rpc::Client;
 /// `others` are the alerts so far, among which the room's moves are.
 pub(super) async fn alerts(node: &Client, room: &RoomName, others: &[Alert]) -> Vec<Alert> {
     let mut alerts = Vec::new();
-    let is_old_room = others.iter().any(|alert| alert.is_move_from(room));
+    let consequences = departures::consequences(node, room).await;
+    let is_group_over = consequences.iter().any(Consequence::ends_group);
+    let is_old_room = is_group_over || others.iter().any(|alert| alert.is_move_from(room));
     if is_old_room && let Some(warning) = left_behind::warnings(node, Some(room)).await.pop() {
         let alert = Alert::notice("webhooks", room, "your webhooks still post here".to_owned(), format!("{warning}."));
         alerts.push(Alert { hint: "`distchat hook move`", ..alert });
     }
-    for consequence in departures::consequences(node, room).await {
+    for consequence in consequences {
         alerts.push(of_consequence(room, &consequence));
     }
     alerts
