@@ -43,7 +43,6 @@ pub(crate) mod teams;
 mod tests;
 pub(crate) mod threads;
 mod tokens;
-pub(crate) mod unlisted;
 mod writer;
 
 use std::{

@@ -12,7 +12,7 @@ use crate::{
         private::Person,
         team::{FormerMember, PrivateTeamRoom, titles::letters},
     },
-    store::{Store, StoreError, unlisted::UnlistedFacts},
+    store::{Store, StoreError, teams::UnlistedFacts},
     util::sorted_map::SortedMap,
 };
 

@@ -13,7 +13,7 @@ use crate::{
         update::Update,
     },
     room::{Room, RoomContext, Slot},
-    store::{StoreError, unlisted::UnlistedFacts},
+    store::{StoreError, teams::UnlistedFacts},
 };
 
 /// How many additions of one commit users are told of: the newest.

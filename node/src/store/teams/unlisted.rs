@@ -13,14 +13,7 @@ use distchat_crdt::{
 };
 use rusqlite::{Connection, OptionalExtension, params};
 
-use super::{
-    RoomNo, Store, StoreError,
-    layout::{AUTHOR, IN_KIND_INDEX},
-    mail::CONVERSATIONS,
-    repair::suspects::SuspectRooms,
-    rows::{RoomReader, collect},
-    teams::last_title,
-};
+use super::last_title;
 use crate::model::{
     kinds::ADDED,
     team::{
@@ -28,6 +21,13 @@ use crate::model::{
         returns::{self, Return},
         tenure::Tenure,
     },
+};
+use crate::store::{
+    RoomNo, Store, StoreError,
+    layout::{AUTHOR, IN_KIND_INDEX},
+    mail::CONVERSATIONS,
+    repair::suspects::SuspectRooms,
+    rows::{RoomReader, collect},
 };
 
 /// Among how many messages after somebody's return theirs are looked for. Release 0.7 writes without an *added*.

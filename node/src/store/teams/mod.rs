@@ -3,6 +3,8 @@
 //!
 //! If the account's file is lost, or older than the history, the copy still has every entry that the history has seen.
 
+mod unlisted;
+
 use std::sync::Arc;
 
 use distchat_crdt::{
@@ -12,6 +14,7 @@ use distchat_crdt::{
 use rusqlite::{OptionalExtension, Transaction, TransactionBehavior, params};
 use tokio::sync::watch;
 
+pub(crate) use self::unlisted::UnlistedFacts;
 use super::{
     RoomNo, Store, StoreError,
     layout::{AUTHOR, IN_KIND_INDEX, TRAILER_LEN},
@@ -147,7 +150,7 @@ impl Store {
 }
 
 /// Returns the last valid title that somebody has set while they were a member. It is empty if the room has none.
-pub(super) fn last_title(
+fn last_title(
     reader: &RoomReader<'_>,
     roster: &Roster,
     tenure: Tenure,
