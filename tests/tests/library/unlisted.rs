@@ -138,6 +138,9 @@ async fn added_colleague_gets_members_and_news_but_no_direct_message() {
     direct_at_ann.post(&Post::text("hello")).await.unwrap();
     until("a text lists it", || !bob.state().is_hidden(&direct.info())).await;
 
+    // Bob lists himself in the group some time after he has entered. That must not meet his removal and quick return.
+    addition_by(&bob, &group, 1).await;
+
     // The removal has no tip for this room, so the dates decide.
     deal_at_bob.post(&Post::text("agreed")).await.unwrap();
     copy_at(&ann, &deal_at_bob).await;
