@@ -134,7 +134,10 @@ fn members_of_a_private_room_and_of_a_team_find_each_other() {
 
 #[cfg(all(unix, feature = "full"))]
 mod other_build {
-    use distchat_tests::helpers::release::{has_command, other};
+    use distchat_tests::helpers::{
+        command::patient,
+        release::{has_command, other},
+    };
 
     use super::*;
 
@@ -178,6 +181,8 @@ mod other_build {
         earlier.ask("/private deal", "joined");
         let partner = hall.launch(CROWD);
         run(&partner, &["accept", &invitation_to(earlier.launch(), "p/deal")]);
+        // A host delays its next mDNS answer for each one that it hears, and the whole crowd has only just started.
+        run(&patient(&partner), &["history", "p/deal", "--sync"]);
         for round in 0..10 {
             let text = format!("offer {round}");
             earlier.say_and_wait(&text);
