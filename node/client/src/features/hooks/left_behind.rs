@@ -19,10 +19,10 @@ pub async fn warnings(node: &Client, only: Option<&RoomName>) -> Vec<String> {
     let mut moves = node.moves().await.unwrap_or_default();
     moves.retain(|moved| moved.room.team().is_some());
     let hooks = node.hooks().await.unwrap_or_default();
-    let mut rooms: BTreeSet<RoomName> = hooks.into_iter().map(|hook| hook.room).collect();
-    rooms.retain(|room| only.is_none_or(|only| room == only));
+    let mut rooms: BTreeSet<&RoomName> = hooks.iter().map(|hook| &hook.room).collect();
+    rooms.retain(|room| only.is_none_or(|only| *room == only));
     let mut warnings = Vec::new();
-    for old in &rooms {
+    for old in rooms {
         let advice = if moves.iter().any(|moved| moved.room == *old) {
             advice(old, &moves, node.author())
         } else if is_group_over(node, old).await {
@@ -32,7 +32,9 @@ pub async fn warnings(node: &Client, only: Option<&RoomName>) -> Vec<String> {
         } else {
             continue;
         };
-        let names = names_in(node, old).await.join(", ");
+        let hooks_there = hooks.iter().filter(|hook| hook.room == *old);
+        let names: Vec<&str> = hooks_there.map(|hook| hook.name.as_str()).collect();
+        let names = names.join(", ");
         warnings.push(format!("your webhooks still post in the old room: {names}; {advice}"));
     }
     warnings
