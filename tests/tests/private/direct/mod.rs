@@ -179,9 +179,8 @@ fn known_nick_with_a_new_key_is_somebody_else() {
 
     // For somebody who has bound neither key, the nick is ambiguous.
     let cem = machine.chat("cem").room("general").start();
-    ask_until(&cem, "/who", "members", |who| {
-        who["members"].as_array().unwrap().iter().filter(|member| member["nick"] == "bob").count() == 2
-    });
+    // Names are looked up in what is on disk. `/who` lists them a moment earlier, so it is nothing to wait for.
+    settle(&[&ann, &cem]);
     cem.send("/msg bob which?");
     cem.wait_for("the refusal", PATIENCE, |event| is(event, "error") && event["code"] == "ambiguous-person");
 }

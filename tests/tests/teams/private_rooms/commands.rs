@@ -6,7 +6,7 @@ use distchat_tests::{
         command::{assert_has, attempt, objects, patient, run, run_plain, texts},
         disk::is_on_disk,
         team::{accept, create_room, invite, room_in},
-        wait::{ask_until, wait_line},
+        wait::{ask_until, settle, wait_line},
     },
 };
 
@@ -139,6 +139,8 @@ fn group_message_is_used_again_and_keeps_its_members() {
     dan.send("/nick Cyd Lopez");
     ann.send(&format!("/join {larger}"));
     ask_until(&ann, "/who", "members", |list| list.to_string().contains("Cyd Lopez"));
+    // Names are looked up in what is on disk, and `/who` lists them a moment earlier.
+    settle(&[&ann, &dan]);
     ann.send("/msg bob,cyd lopez the salary");
     ann.wait_for("the refusal", PATIENCE, |event| event["code"] == "ambiguous-person");
     assert!(!is_on_disk(ann.launch(), "the salary"));
