@@ -39,6 +39,8 @@ export const click = (name) => page.getByRole("button", { name, exact: true }).l
 export const texts = () => page.locator(".line .text").allTextContents();
 
 export async function say(text) {
+  // A dialog stays until its action has ended, and takes all keys until then.
+  await page.locator("dialog:modal").first().waitFor({ state: "detached" });
   await page.fill("#text", text);
   await page.press("#text", contextOptions.hasTouch ? "Control+Enter" : "Enter");
 }
