@@ -163,7 +163,7 @@ struct Look<'a> {
     verdict: Verdict,
 }
 
-impl Look<'_> {
+impl<'a> Look<'a> {
     fn texts(&mut self) {
         let model = &self.player.model;
         for post in &model.posts {
@@ -184,7 +184,7 @@ impl Look<'_> {
         words.filter(|word| self.view.shown.contains(word)).collect()
     }
 
-    fn must_have(&mut self, post: &Post) {
+    fn must_have(&mut self, post: &'a Post) {
         let is_shown = |word| self.view.shown.contains(&word);
         let is_lacking = post.word.is_some_and(|word| !is_shown(word) && !self.player.model.is_replaced(word));
         let is_unchanged = post.replaces.is_some_and(is_shown);
@@ -193,7 +193,8 @@ impl Look<'_> {
             return;
         }
         let is_within_reach = post.word.is_some_and(|word| self.within_reach.contains(&word));
-        let breach = Breach::Missing { post, has_room: self.has_room(post), is_within_reach };
+        let first = self.first_in_room(post);
+        let breach = Breach::Missing { post, first, has_room: self.has_room(post), is_within_reach };
         let kind = if is_unchanged { Kind::NoEffect } else { Kind::Missing };
         self.report(kind, breach, &format!("lacks {post:?}"));
     }
@@ -213,6 +214,12 @@ impl Look<'_> {
     fn room_name(&self, post: &Post) -> Option<&String> {
         let word = post.replaces.or(post.word)?;
         Some(&self.player.sent[&word].room).filter(|name| !name.starts_with("dm/"))
+    }
+
+    fn first_in_room(&self, post: &'a Post) -> &'a Post {
+        let name = self.room_name(post);
+        let is_in_room = |other: &&Post| other.room == post.room && self.room_name(other) == name;
+        self.player.model.posts.iter().find(is_in_room).unwrap_or(post)
     }
 
     fn has_room(&self, post: &Post) -> bool {

@@ -18,6 +18,8 @@ pub(super) enum Meeting {
 pub(super) enum Breach<'a> {
     Missing {
         post: &'a Post,
+        /// The first post in its room. The same people can have several group messages.
+        first: &'a Post,
         has_room: bool,
         /// Whether another computer that is online shows it.
         is_within_reach: bool,
@@ -198,11 +200,11 @@ impl Case<'_> {
 
     /// If the reader lacks a whole private room or group message, returns who has invited them, and when.
     fn lacked_invitation(&self) -> Option<(Computer, Time)> {
-        let Breach::Missing { post, has_room: false, .. } = self.breach else { return None };
+        let Breach::Missing { post, first, has_room: false, .. } = self.breach else { return None };
         match &post.room {
             Room::Team(room) => self.model.stay(self.reader.owner, *room).map(|stay| (stay.added_by, stay.added_at)),
             room if is_direct(room) => None,
-            room => self.model.posts.iter().find(|first| first.room == *room).map(|first| (first.writer, first.time)),
+            _ => Some((first.writer, first.time)),
         }
     }
 }
