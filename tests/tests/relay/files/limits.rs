@@ -1,5 +1,6 @@
 //! Which files a relay takes, and that they leave space and time for messages.
 
+use distchat_tests::Machine;
 use distchat_tests::helpers::{
     command::{assert_has, run, run_plain},
     relay::remote,
@@ -125,4 +126,21 @@ fn sender_is_told_if_the_relay_refuses_the_message_of_a_file() {
     let _full = FileRelay::start(&server, &["--max-stored-per-room", "10000"]);
     let said = Sample::new("note", 1000).share(&ann, GENERAL);
     assert_has(&said, "note is not at the relay, since the relay refuses it");
+    // The next start meets the same full mailbox, so only an attempt can be promised.
+    let said = run_plain(&ann, &["send", GENERAL, "refused", "--linger=0"], "", 0);
+    assert_has(&said, "the relay does not have it yet; distchat tries again when you next start it");
+}
+
+#[test]
+fn advice_to_stay_online_names_the_first_file_of_a_new_conversation() {
+    let relay = FileRelay::start(&server(), &[]);
+    // With `--nick`, a command would learn of the new conversation while it checks that name.
+    let ann = Machine::loopback().chat("ann");
+    offline_team(&relay.address(), [ann.clone().nick("ann"), remote("bob"), remote("cy")]);
+    let said = Sample::new("letter", 1000).share(&ann, "dm/bob");
+    assert!(said.ends_with("stay online for letter"), "{said}");
+
+    let _running = ann.clone().start();
+    let said = Sample::new("parcel", 1000).share(&ann, "dm/cy");
+    assert!(said.ends_with("stay online for letter, parcel"), "{said}");
 }

@@ -124,7 +124,8 @@ async fn deposit(run: &mut Run, room: &Room, last: Key) -> Result<bool, Problem>
         let state =
             RelayReport::State { room: lacking.room.clone(), relay: Some(lacking.clone().into()), gaps: Vec::new() };
         run.tell(Report::Private(PrivateReport::Relay(state))).await;
-        let when = if node_keeps_running { "distchat keeps trying" } else { "it is sent when you next start distchat" };
+        let when =
+            if node_keeps_running { "distchat keeps trying" } else { "distchat tries again when you next start it" };
         run.notice(format!("the relay does not have it yet; {when}")).await;
         return Ok(false);
     }

@@ -212,6 +212,8 @@ async fn newest_files(node: &Client, is_wanted: fn(&FileStatus) -> bool) -> Vec<
     if relays.is_empty() {
         return found;
     }
+    // Another process's node reports newly opened rooms only to programs that want its events.
+    let _notices = node.more_notices().await;
     let mut rooms = Vec::new();
     for info in node.rooms() {
         let may_use_relay = info.name.is_conversation() || relays.iter().any(|relay| relay.room == info.name);
