@@ -44,7 +44,11 @@ pub(super) const EXIT_CODES: &[(&str, &str)] = &[
         "Success, or a closed output pipe. For the chat, `tail`, `web`, `lab`, `daemon` and `relay`, also Ctrl-C, \
          SIGTERM or SIGHUP",
     ),
-    ("1", "An unexpected error, an interrupted command, or other users could have changed the profile's folder"),
+    (
+        "1",
+        "Any other error, such as a message to an archived room or after your removal from the team; an interrupted \
+         command; other users could have changed the profile's folder",
+    ),
     (
         "2",
         "An invalid option or argument, also in the environment or the configuration file; a message that is empty or \
