@@ -89,6 +89,11 @@ fn repeating_an_interrupted_retirement_keeps_the_new_key_and_moves_the_rooms_on(
     let mut chat = sit(ann.clone().room("p/team"), SIZE);
     chat.wait_text("can still read p/team: /remove it");
     stop(&mut chat);
+    let mut running = ann.clone().room("p/team").start();
+    running.send("/leave p/team");
+    running.wait_for("the leave", PATIENCE, |event| event["room"] == "p/team" && event["state"] == "left");
+    assert!(warned("to a room that the running node has to open first"));
+    running.stop();
     assert!(command(&machine.chat("ann-retired"), &["id"]).run(b"").stderr.concat().contains("your key was replaced"));
     let again = run(&ann, &["retire", "--yes"]);
     let moved = again.iter().find(|event| event["event"] == "moved").unwrap()["members"].to_string();

@@ -223,7 +223,13 @@ pub async fn retired(node: &Client) -> Vec<(Contact, Vec<AuthorId>)> {
 /// Returns a retired key that can read an open private room.
 pub(crate) async fn retired_reader(node: &Client, room: &RoomName) -> Option<AuthorId> {
     let retirements = node.retirements().await.ok()?;
-    if !RoomKind::of(room).has_invitation() || retirements.is_empty() || node.room_info(room).is_none() {
+    if !RoomKind::of(room).has_invitation() || retirements.is_empty() {
+        return None;
+    }
+    // Another process's node reports newly opened rooms only to programs that want its events.
+    let _notices = node.more_notices().await;
+    let is_open = node.room_info(room).is_some();
+    if !is_open {
         return None;
     }
     // Only a member knows who is in a team now.
