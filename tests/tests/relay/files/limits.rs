@@ -138,9 +138,9 @@ fn advice_to_stay_online_names_the_first_file_of_a_new_conversation() {
     let ann = Machine::loopback().chat("ann");
     offline_team(&relay.address(), [ann.clone().nick("ann"), remote("bob"), remote("cy")]);
     let said = Sample::new("letter", 1000).share(&ann, "dm/bob");
-    assert!(said.ends_with("stay online for letter"), "{said}");
+    assert!(said.lines().any(|line| line == "* stay online for letter"), "{said}");
 
     let _running = ann.clone().start();
     let said = Sample::new("parcel", 1000).share(&ann, "dm/cy");
-    assert!(said.ends_with("stay online for letter, parcel"), "{said}");
+    assert!(said.lines().any(|line| line == "* stay online for letter, parcel"), "{said}");
 }

@@ -46,8 +46,8 @@ pub(super) const EXIT_CODES: &[(&str, &str)] = &[
     ),
     (
         "1",
-        "Any other error, such as a message to an archived room or after your removal from the team; an interrupted \
-         command; other users could have changed the profile's folder",
+        "Any other error, such as a message to an archived room; an interrupted command; other users could have \
+         changed the profile's folder",
     ),
     (
         "2",
