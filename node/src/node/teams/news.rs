@@ -31,6 +31,16 @@ fn admins(record: &TeamRecord) -> Vec<AuthorId> {
     members.filter(|(_, member)| member.role >= Role::Admin).map(|(author, _)| *author).collect()
 }
 
+/// Whether lines that were read since `before` may look different now. That depends on whether their authors are still members,
+/// and whether an admin has hidden them.
+fn changes_lines(before: Option<&TeamRecord>, team: &TeamRecord) -> bool {
+    match before.filter(|before| before.has_roster()) {
+        Some(before) => before.team().former != team.team().former || admins(before) != admins(team),
+        // A newcomer's rooms open with the first roster, and a later one may have come before this round.
+        None => !team.team().former.is_empty() || admins(team).len() > 1,
+    }
+}
+
 /// The aliases of a team's unlisted rooms, and whether the user is in each.
 fn unlisted_rooms(account: &Account, record: &TeamRecord) -> Vec<(RoomName, bool)> {
     account.unlisted_rooms(record.id()).map(|entry| (entry.alias.name(), entry.is_joined())).collect()
@@ -202,8 +212,21 @@ impl News {
         }
         // New rooms have their aliases after this.
         self.upkeep.refresh().await?;
-        // A newcomer is not told the team's whole past.
-        let Some(before) = before else { return Ok(()) };
+        if let Some(before) = before {
+            self.report_changes(before, team).await?;
+        }
+        if changes_lines(before, team) {
+            let account = self.account.read();
+            for entry in account.rooms.iter().filter(|entry| entry.team == Some(team.id())) {
+                self.events.emit(Update::Line { room: entry.alias.name(), change: Change::Reload });
+            }
+        }
+        Ok(())
+    }
+
+    /// A newcomer is not told the team's whole past.
+    async fn report_changes(&self, before: &TeamRecord, team: &TeamRecord) -> Result<(), RoomError> {
+        let me = self.account.me();
         let had_joined = before.team().nicks.contains_key(&me);
         if !had_joined {
             let has_waited = claims::progress(before, me, now_ms()).is_some() || before.is_inherited(me);
@@ -232,12 +255,6 @@ impl News {
         for alert in report.alerts() {
             if !known_alerts.contains(&alert) {
                 self.events.warn("team-alert", format!("{}: {alert}", team.alias));
-            }
-        }
-        // How a line is shown depends on whether its author is still a member, and whether an admin has hidden it.
-        if before.team().former != team.team().former || admins(before) != admins(team) {
-            for entry in account.rooms.iter().filter(|entry| entry.team == Some(team.id())) {
-                self.events.emit(Update::Line { room: entry.alias.name(), change: Change::Reload });
             }
         }
         Ok(())
