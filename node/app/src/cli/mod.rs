@@ -17,6 +17,7 @@ mod tilde;
 use std::convert::Infallible;
 use std::io::{IsTerminal, Write};
 use std::process::ExitCode;
+use std::time::Duration;
 
 use distchat_client::base::escape::visible;
 use distchat_client::base::stdio::diagnostics::Diagnostics;
@@ -35,6 +36,9 @@ use tokio::sync::mpsc;
 use self::args::Args;
 use self::commands::{BackupJob, Context, Verb, service};
 use crate::lines::Session;
+
+/// How long the program waits for the runtime's threads before it exits. One may stay blocked, for example by a DNS lookup.
+const MAX_WAIT_FOR_THREADS: Duration = Duration::from_millis(250);
 
 /// The program's user interface.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -120,8 +124,8 @@ fn execute(args: Args) -> Result<(), Failure> {
     }
     let runtime = builder.enable_all().build().map_err(no_threads)?;
     let result = runtime.block_on(Box::pin(run(args)));
-    // Do not wait for threads that are still blocked, for example by a DNS lookup.
-    runtime.shutdown_background();
+    // The TLS library aborts the process if a worker uses it during the exit, as in a handshake that has just begun.
+    runtime.shutdown_timeout(MAX_WAIT_FOR_THREADS);
     // Threads may still be deleting the remains of unfinished downloads.
     distchat_client::features::files::part::wait_removed();
     result
