@@ -223,7 +223,7 @@ impl Client {
         self.read_state(Node::listeners, |state| state.listen.clone())
     }
 
-    /// Returns the open rooms. Until an attached program has asked for events, these are the rooms of when it connected.
+    /// Returns the open rooms. Until an attached program has asked for events, it gets those that were open when it connected.
     pub fn rooms(&self) -> Vec<RoomInfo> {
         self.read_state(Node::rooms, |state| state.rooms.clone())
     }

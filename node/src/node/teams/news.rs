@@ -33,12 +33,16 @@ fn admins(record: &TeamRecord) -> Vec<AuthorId> {
 
 /// Whether lines that were read since `before` may look different now. That depends on whether their authors are still members,
 /// and whether an admin has hidden them.
-fn changes_lines(before: Option<&TeamRecord>, team: &TeamRecord) -> bool {
-    match before.filter(|before| before.has_roster()) {
-        Some(before) => before.team().former != team.team().former || admins(before) != admins(team),
+fn needs_reload(before: Option<&TeamRecord>, team: &TeamRecord) -> bool {
+    let Some(before) = before.filter(|before| before.has_roster()) else {
         // A newcomer's rooms open with the first roster, and a later one may have come before this round.
-        None => !team.team().former.is_empty() || admins(team).len() > 1,
-    }
+        let has_former_members = !team.team().former.is_empty();
+        let has_admins_besides_owner = admins(team).len() > 1;
+        return has_former_members || has_admins_besides_owner;
+    };
+    let has_other_former_members = before.team().former != team.team().former;
+    let has_other_admins = admins(before) != admins(team);
+    has_other_former_members || has_other_admins
 }
 
 /// The aliases of a team's unlisted rooms, and whether the user is in each.
@@ -215,7 +219,7 @@ impl News {
         if let Some(before) = before {
             self.report_changes(before, team).await?;
         }
-        if changes_lines(before, team) {
+        if needs_reload(before, team) {
             let account = self.account.read();
             for entry in account.rooms.iter().filter(|entry| entry.team == Some(team.id())) {
                 self.events.emit(Update::Line { room: entry.alias.name(), change: Change::Reload });
@@ -224,7 +228,7 @@ impl News {
         Ok(())
     }
 
-    /// A newcomer is not told the team's whole past.
+    /// Reports what has happened in the team since `before`. A newcomer is not told its whole past.
     async fn report_changes(&self, before: &TeamRecord, team: &TeamRecord) -> Result<(), RoomError> {
         let me = self.account.me();
         let had_joined = before.team().nicks.contains_key(&me);
