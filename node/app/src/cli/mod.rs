@@ -124,7 +124,7 @@ fn execute(args: Args) -> Result<(), Failure> {
     }
     let runtime = builder.enable_all().build().map_err(no_threads)?;
     let result = runtime.block_on(Box::pin(run(args)));
-    // The TLS library aborts the process if a worker uses it during the exit, as in a handshake that has just begun.
+    // The workers must stop first: the TLS library aborts the process if one of them uses it during the exit.
     runtime.shutdown_timeout(MAX_WAIT_FOR_THREADS);
     // Threads may still be deleting the remains of unfinished downloads.
     distchat_client::features::files::part::wait_removed();

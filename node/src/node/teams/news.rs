@@ -31,11 +31,11 @@ fn admins(record: &TeamRecord) -> Vec<AuthorId> {
     members.filter(|(_, member)| member.role >= Role::Admin).map(|(author, _)| *author).collect()
 }
 
-/// Whether lines that were read since `before` may look different now. That depends on whether their authors are still members,
-/// and whether an admin has hidden them.
+/// Whether the team's lines may look different than in the last round, which knew the team as `before`, or not at all. A line's look
+/// depends on whether its author is still a member, and whether an admin has hidden it.
 fn needs_reload(before: Option<&TeamRecord>, team: &TeamRecord) -> bool {
     let Some(before) = before.filter(|before| before.has_roster()) else {
-        // A newcomer's rooms open with the first roster, and a later one may have come before this round.
+        // A newcomer may have read lines under an earlier roster, with which this one cannot be compared.
         let has_former_members = !team.team().former.is_empty();
         let has_admins_besides_owner = admins(team).len() > 1;
         return has_former_members || has_admins_besides_owner;
@@ -228,7 +228,7 @@ impl News {
         Ok(())
     }
 
-    /// Reports what has happened in the team since `before`. A newcomer is not told its whole past.
+    /// Reports what has happened in the team since `before`. A newcomer is not told the team's whole past.
     async fn report_changes(&self, before: &TeamRecord, team: &TeamRecord) -> Result<(), RoomError> {
         let me = self.account.me();
         let had_joined = before.team().nicks.contains_key(&me);
