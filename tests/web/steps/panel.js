@@ -158,3 +158,29 @@ export async function scrollToBothEnds() {
   await reply("settled").waitFor();
   await audit();
 }
+
+/** Reads a short thread, whose timer fires only when the next news of the inbox arrives, and before the page handles it. */
+export async function readThreadWithLateTimer() {
+  await page.click("#show-inbox");
+  await see(".item.unread", "3 new replies");
+  await page.evaluate(() => {
+    const { setInterval } = window;
+    window.setInterval = (tick) => {
+      window.setInterval = setInterval;
+      window.threadTick = tick;
+    };
+  });
+  await at(".hit", "3 new replies").click();
+  await reply("point 3").waitFor();
+  await gone("#inbox-count");
+  await page.evaluate(() => {
+    const { parse } = JSON;
+    JSON.parse = (text) => {
+      if (text.includes('"push":"inbox')) {
+        JSON.parse = parse;
+        window.threadTick();
+      }
+      return parse(text);
+    };
+  });
+}

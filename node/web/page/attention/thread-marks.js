@@ -25,7 +25,6 @@ export class ThreadMarks {
   #read = "";
   /** @type {Promise<unknown>} */
   #lastReport = Promise.resolve();
-  #lastRefresh = Promise.resolve();
   /** An unread reply that a jump has passed over. Nothing becomes read until the user is back there. */
   #skipped = "";
 
@@ -44,12 +43,7 @@ export class ThreadMarks {
     return this.#isMarkedHere || this.#hasNewMark;
   }
 
-  refresh() {
-    this.#lastRefresh = this.#loadStatus();
-    return this.#lastRefresh;
-  }
-
-  async #loadStatus() {
+  async refresh() {
     const status = await call("thread-status", this.#thread);
     if (!status) return;
     if (status.marked !== this.#status.marked) this.#hasNewMark = status.marked !== null;
@@ -85,12 +79,20 @@ export class ThreadMarks {
     });
   }
 
-  /** @param {string} last */
+  /**
+   * A report takes back a mark, also one that another window has only just set. So none is sent without need.
+   * @param {string} last
+   */
   async #reportRead(last) {
-    // A status on its way may have another window's mark, which this report would take back.
-    await this.#lastRefresh.catch(tryLater);
-    if (this.#hasNewMark) this.#read = "";
-    else await call("thread-read", { ...this.#thread, up_to: last });
+    await this.refresh();
+    if (this.#hasNewMark) {
+      this.#read = "";
+      return;
+    }
+    // The inbox hears of the replies on the screen, too, and may have been first.
+    const { following, unread, marked } = this.#status;
+    const isAllRead = following && unread === 0 && marked === null;
+    if (!isAllRead) await call("thread-read", { ...this.#thread, up_to: last });
   }
 
   /** @param {string} key */

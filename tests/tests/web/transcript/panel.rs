@@ -64,3 +64,32 @@ fn long_thread_has_one_card_and_is_read_found_and_edited_in_the_panel() {
     cem.run("panel.openReplyFromSearch");
     cem.run("panel.scrollToBothEnds");
 }
+
+#[test]
+#[ignore = "slow"]
+fn late_report_of_the_panel_keeps_a_mark_from_elsewhere() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let server = Server::on_loopback(machine.chat("ann"));
+    let bob = machine.chat("bob").room("general").start();
+    let mut ann = Browser::open(&machine, &server.url, DESKTOP);
+    ann.wait_containing("#people", "bob");
+    let posted = ask_socket(server.process.launch(), "say", json!({"room": "general", "text": "agenda"}));
+    let root = &posted["message"]["key"];
+    bob.wait_text("agenda");
+    ann.say("/join other");
+    ann.wait_room("other");
+    post_replies(&bob, root, 1..=2);
+    let last = ask_socket(bob.launch(), "reply", json!({"room": "general", "to": root, "text": "point 3"}));
+    let last_key = &last["message"]["key"];
+
+    ann.run("panel.readThreadWithLateTimer");
+    ask_socket(server.process.launch(), "reply-unread", json!({"room": "general", "key": last_key}));
+    post_replies(&bob, root, 4..=4);
+    ann.wait_containing("#thread", "point 4");
+    ann.wait_visible("#inbox-count");
+    let thread = ask_socket(server.process.launch(), "thread-status", json!({"room": "general", "key": root}));
+    assert_eq!(thread["status"]["marked"], *last_key);
+}
