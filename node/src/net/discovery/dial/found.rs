@@ -30,7 +30,7 @@ pub(super) const MAX_UNSURE: usize = 16;
 /// The same once [`WELL_CONNECTED`] peers are connected. More peers are not urgent, and if many nodes start together,
 /// more handshakes at once would only time out.
 const MAX_UNSURE_LATER: usize = 2;
-const WELL_CONNECTED: usize = 8;
+pub(super) const WELL_CONNECTED: usize = 8;
 /// A well connected node also *rests* after each successful dial, for this many times as long as the handshake took.
 /// Handshakes slow down under load, so nodes that start together keep enough capacity for the chat.
 const REST_FACTOR: u32 = 20;
@@ -44,6 +44,9 @@ const BRIEF_CONNECTION: Duration = Duration::from_secs(1);
 const MAX_PAUSE_AFTER_BRIEF: Duration = Duration::from_secs(60);
 /// How long the node with the higher peer id waits for the other one to dial.
 pub(super) const YIELD_DELAY: Duration = Duration::from_secs(3);
+/// The same if the node is well connected, and the other one has just been announced. Among many peers, a node often leaves
+/// the mDNS answer to others. The newcomer then knows nothing of it, and may be a command that gives up after three seconds.
+pub(super) const YIELD_DELAY_IN_CROWD: Duration = Duration::from_secs(1);
 /// How long a node that has just started on this machine is left to finish its own dial.
 pub(super) const NEWCOMER_DELAY: Duration = Duration::from_millis(250);
 /// The first and the longest pause between attempts.
@@ -191,9 +194,7 @@ impl FoundPeers {
             self.penalties.announced(now, host);
         }
 
-        let further_peers = connected.len().saturating_sub(WELL_CONNECTED);
-        let spread = SPREAD_PER_PEER.mul_f64(further_peers as f64 * random.random::<f64>());
-        let next = now + self.yield_delay(&peer) + spread;
+        let next = now + self.delay_of_first_dial(&peer, connected.len(), random);
         let found = self.peers.entry(peer).or_insert_with(|| FoundPeer {
             addresses: VecDeque::new(),
             tried: 0,
@@ -397,6 +398,17 @@ impl FoundPeers {
             !found.is_idle(peer, connected) || now.saturating_duration_since(found.last_heard) < FORGET_AFTER
         });
         self.penalties.forget_expired(now);
+    }
+
+    /// How long after its announcement a peer is dialled.
+    fn delay_of_first_dial(&self, peer: &PeerId, peer_count: usize, random: &mut StdRng) -> Duration {
+        let further_peers = peer_count.saturating_sub(WELL_CONNECTED);
+        let spread = SPREAD_PER_PEER.mul_f64(further_peers as f64 * random.random::<f64>());
+        let mut yield_delay = self.yield_delay(peer);
+        if peer_count >= WELL_CONNECTED {
+            yield_delay = yield_delay.min(YIELD_DELAY_IN_CROWD);
+        }
+        yield_delay + spread
     }
 
     /// How long this node waits for the other one to dial.

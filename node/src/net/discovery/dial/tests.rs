@@ -1,5 +1,8 @@
 use super::{
-    found::{FORGET_AFTER, MAX_ADDRESSES, MAX_KNOWN, MAX_ON_HOST, MAX_UNSURE, NEWCOMER_DELAY, YIELD_DELAY},
+    found::{
+        FORGET_AFTER, MAX_ADDRESSES, MAX_KNOWN, MAX_ON_HOST, MAX_UNSURE, NEWCOMER_DELAY, WELL_CONNECTED, YIELD_DELAY,
+        YIELD_DELAY_IN_CROWD,
+    },
     *,
 };
 
@@ -44,6 +47,17 @@ fn the_lower_id_dials_at_once_and_the_higher_one_waits() {
     assert_eq!(dialer.next(now), None);
     assert_eq!(dialer.deadline(now), Some(now + YIELD_DELAY));
     assert_eq!(dialer.next(now + YIELD_DELAY).unwrap().target, Target::Found(lower));
+}
+
+#[test]
+fn higher_id_with_many_peers_waits_less() {
+    let (mut dialer, now, _, lower) = setup();
+    for _ in 0..WELL_CONNECTED {
+        dialer.connected(now, PeerId::random(), &addr(SOMEWHERE));
+    }
+    dialer.note_announced(now, AnnouncedBy::Network, lower, &addr("/ip4/10.0.0.2/tcp/1"));
+    assert_eq!(dialer.next(now), None);
+    assert_eq!(dialer.next(now + YIELD_DELAY_IN_CROWD).unwrap().target, Target::Found(lower));
 }
 
 #[test]
