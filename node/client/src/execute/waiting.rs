@@ -2,8 +2,10 @@
 
 use std::time::Duration;
 
+use distchat_node::RoomName;
 use tokio::time::{sleep, timeout};
 
+use crate::features::catch_up::{self, FirstPeerTimeout};
 use crate::features::handover::{self, Keeper};
 use crate::features::private::via::mailbox;
 use crate::model::policy::WaitPolicy;
@@ -13,6 +15,9 @@ use crate::rpc::Client;
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// How long a chat waits for another member's node. The chat may have just started.
 const FIND_MEMBERS: Duration = Duration::from_secs(3);
+/// How long a shell waits for a member in a hall, unless `--linger` is given. A member with an earlier release may not answer
+/// there. It dials after three seconds, and after up to three more if it has many peers.
+const FIND_MEMBERS_IN_HALL: Duration = Duration::from_secs(8);
 /// How long a chat waits for a relay, or for the members to take a change. The node warns of a later failure.
 const ANSWER_IN_CHAT: Duration = Duration::from_millis(1500);
 /// How long connected members get to answer, even if `--linger` is shorter. The node disconnects a silent one sooner.
@@ -28,7 +33,7 @@ impl WaitPolicy {
     /// Returns how long to wait for others, if the node was started for this command and ends with it.
     pub(super) fn for_own_node(self, node: &Client) -> Option<Duration> {
         match self {
-            Self::ToTheEnd { linger } if !node.is_attached() => Some(linger),
+            Self::ToTheEnd { linger, .. } if !node.is_attached() => Some(linger),
             _ => None,
         }
     }
@@ -42,7 +47,7 @@ impl WaitPolicy {
     pub(super) fn for_members(self) -> Duration {
         match self {
             Self::Briefly => FIND_MEMBERS,
-            Self::ToTheEnd { linger } => linger,
+            Self::ToTheEnd { linger, .. } => linger,
         }
     }
 
@@ -74,8 +79,18 @@ impl WaitPolicy {
     pub(super) fn for_team(self) -> Duration {
         match self {
             Self::Briefly => ANSWER_IN_CHAT,
-            Self::ToTheEnd { linger } => linger.max(ANSWER_OF_MEMBERS),
+            Self::ToTheEnd { linger, .. } => linger.max(ANSWER_OF_MEMBERS),
         }
+    }
+
+    /// Waits until an open room is in sync with its peers: see [`catch_up::wait`].
+    pub async fn catch_up(self, node: &Client, room: &RoomName) -> Result<(), String> {
+        let usual = self.for_members();
+        let in_hall = match self {
+            Self::ToTheEnd { is_given: false, .. } => FIND_MEMBERS_IN_HALL,
+            Self::ToTheEnd { is_given: true, .. } | Self::Briefly => usual,
+        };
+        catch_up::wait_within(node, room, FirstPeerTimeout { usual, in_hall }).await
     }
 
     /// Gives a node that was started for this command time to find others.

@@ -5,6 +5,7 @@ use std::time::Duration;
 use distchat_node::{RoomName, RoomState, SyncState};
 use tokio::time::{Instant, sleep};
 
+use crate::features::hall;
 use crate::features::private::via::mailbox;
 use crate::rpc::{Client, Problem};
 
@@ -17,10 +18,31 @@ const DISCOVERY_TIME: Duration = Duration::from_secs(2);
 /// How long a sync with peers may make no progress.
 const STUCK_AFTER: Duration = Duration::from_secs(60);
 
+/// How long to wait for the first peer of a room. A node that has just started does not know yet whether it is in a hall.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct FirstPeerTimeout {
+    pub(crate) usual: Duration,
+    pub(crate) in_hall: Duration,
+}
+
+impl FirstPeerTimeout {
+    async fn is_over(self, node: &Client, waited: Duration) -> bool {
+        if waited < self.usual {
+            return false;
+        }
+        waited >= self.in_hall || !hall::is_inside(node).await
+    }
+}
+
 /// Waits until an open room is in sync with its peers. The error says what has failed, and why.
 ///
 /// If no peer comes within `first_peer_timeout`, it is enough to have fetched the mailbox of a relay.
 pub async fn wait(node: &Client, name: &RoomName, first_peer_timeout: Duration) -> Result<(), String> {
+    wait_within(node, name, FirstPeerTimeout { usual: first_peer_timeout, in_hall: first_peer_timeout }).await
+}
+
+/// Like [`wait`], with another timeout in a hall.
+pub(crate) async fn wait_within(node: &Client, name: &RoomName, timeout: FirstPeerTimeout) -> Result<(), String> {
     // Another process's node reports its state only to programs that want its events.
     let _notices = node.notices().await;
     let mut relays = mailbox::exchange(node, name).await;
@@ -45,7 +67,7 @@ pub async fn wait(node: &Client, name: &RoomName, first_peer_timeout: Duration) 
         // If no member is at the relay, only those on the LAN can come, and they are found sooner.
         let is_lan_silent = state == SyncState::Alone && since.elapsed() >= DISCOVERY_TIME;
         let is_nobody_left = is_mailbox_fetched && is_lan_silent && is_nobody_at_relay(node, name).await;
-        let has_timed_out = is_nobody_left || since.elapsed() >= first_peer_timeout;
+        let has_timed_out = is_nobody_left || timeout.is_over(node, since.elapsed()).await;
         let why = match state {
             SyncState::InSync if since.elapsed() >= SETTLE_TIME => return wait_until_stored(node, name).await,
             SyncState::Alone if has_timed_out && is_mailbox_fetched => return Ok(()),

@@ -8,7 +8,7 @@ use distchat_client::features::private::{former, secret};
 use distchat_client::features::team::rooms::TeamRooms;
 use distchat_client::model::command::Command;
 use distchat_client::model::policy::Asking;
-use distchat_client::model::policy::Policy;
+use distchat_client::model::policy::{Policy, WaitPolicy};
 use distchat_client::model::question::Question;
 use distchat_client::model::question::alert;
 use distchat_client::model::report::Report;
@@ -41,7 +41,8 @@ pub(crate) struct Context {
 impl Context {
     pub(crate) fn new(client: Client, args: Args, printer: Printer) -> Self {
         let answers = Answers::new(args.json);
-        let policy = Policy::shell(answers.source(), args.linger, printer.reader());
+        let waiting = WaitPolicy::ToTheEnd { linger: args.linger, is_given: args.linger_is_given };
+        let policy = Policy::shell(answers.source(), waiting, printer.reader());
         Self { client, args, runs_again: false, printer, policy, answers, teams: Box::default() }
     }
 

@@ -154,7 +154,7 @@ impl Get {
             return Ok(wanted);
         }
         let mut catching_up = Box::pin(async {
-            let caught_up = catch_up::wait(&context.client, &self.target, context.args.linger).await;
+            let caught_up = context.policy.waiting.catch_up(&context.client, &self.target).await;
             caught_up.map_err(|why| Failure::from(catch_up::behind(why)))
         });
         let (prefetched, caught_up) = tokio::select! {
