@@ -23,7 +23,7 @@ impl Mark {
         match self {
             Self::Card { room, key, thread, unread } => mark_card(node, room, key, thread, unread).await,
             Self::AllRead => node.mark_inbox_read().await,
-            Self::ThreadRead { room, root, up_to } => node.read_thread(room, root, Some(up_to)).await,
+            Self::ThreadRead { room, root, up_to } => node.read_thread(room, root, Some(up_to), false).await,
             Self::ReplyUnread { room, key } => node.mark_reply_unread(room, key).await,
             Self::Level { room, root, level } => node.set_thread_level(room, root, level).await,
         }

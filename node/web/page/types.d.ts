@@ -75,7 +75,7 @@ export interface Operations {
   "team-list": { takes: {}; returns: Team[] };
   "thread": { takes: { room: string; key: string; before?: string | null; after?: string | null; around?: string | null }; returns: Thread };
   "thread-level": { takes: { room: string; key: string; level: ThreadLevel }; returns: null };
-  "thread-read": { takes: { room: string; key: string; up_to?: string | null }; returns: null };
+  "thread-read": { takes: { room: string; key: string; up_to?: string | null; keep_mark?: boolean }; returns: null };
   "thread-status": { takes: { room: string; key: string }; returns: ThreadStatus | null };
   "threads-read": { takes: { room: string }; returns: null };
   "typing": { takes: { room: string; typing: boolean }; returns: null };

@@ -63,6 +63,8 @@ async fn folded_replies_stay_on_one_card_until_their_thread_is_read() {
     assert_eq!(inbox.thread_status(name, root).await.unwrap().first_unread, Some(second));
     inbox.mark_reply_unread(name, last).await.unwrap();
     assert_eq!(cards(&user, false).await, ["1 more chatter", "2 second"]);
+    inbox.read_thread_keeping_mark(name, last, None).await.unwrap();
+    assert_eq!(inbox.thread_status(name, last).await.unwrap().first_unread, Some(last));
     assert_eq!(room_badge(&user).await, 0);
 
     let state = user.node.state();

@@ -163,6 +163,7 @@ export async function scrollToBothEnds() {
 export async function readThreadWithLateTimer() {
   await page.click("#show-inbox");
   await see(".item.unread", "3 new replies");
+  // The next timer is the thread's. It is held back, so that only the inbox reports the replies.
   await page.evaluate(() => {
     const { setInterval } = window;
     window.setInterval = (tick) => {
@@ -173,6 +174,7 @@ export async function readThreadWithLateTimer() {
   await at(".hit", "3 new replies").click();
   await reply("point 3").waitFor();
   await gone("#inbox-count");
+  // The page parses each push before it handles it.
   await page.evaluate(() => {
     const { parse } = JSON;
     JSON.parse = (text) => {

@@ -33,6 +33,13 @@ impl ThreadEnds {
     }
 }
 
+/// What reading does to a reply that the user has marked as unread.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum UnreadMark {
+    TakeBack,
+    Keep,
+}
+
 impl Inbox {
     /// Returns the status of the thread that a line begins or belongs to.
     ///
@@ -69,12 +76,37 @@ impl Inbox {
     /// # Errors
     /// If the room is not open or lacks the thread, or the history cannot be written.
     pub async fn read_thread(&self, room: &RoomName, of: Key, up_to: Option<Key>) -> Result<(), RoomError> {
+        self.read_replies(room, of, up_to, UnreadMark::TakeBack).await
+    }
+
+    /// Like [`Self::read_thread`], but a reply that is [marked as unread](Self::mark_reply_unread) stays so. This is for a
+    /// window that reports what it has shown, while another one may set a mark.
+    ///
+    /// # Errors
+    /// If the room is not open or lacks the thread, or the history cannot be written.
+    pub async fn read_thread_keeping_mark(
+        &self,
+        room: &RoomName,
+        of: Key,
+        up_to: Option<Key>,
+    ) -> Result<(), RoomError> {
+        self.read_replies(room, of, up_to, UnreadMark::Keep).await
+    }
+
+    async fn read_replies(
+        &self,
+        room: &RoomName,
+        of: Key,
+        up_to: Option<Key>,
+        mark: UnreadMark,
+    ) -> Result<(), RoomError> {
         let room = self.rooms.require(room)?;
         let ends = ThreadEnds::of(&room, of).await?;
         // A thread that does not concern the user needs no position.
         let Some(group) = self.group_of(&room, ends.root).await? else { return Ok(()) };
         let end = group.keys().fold(ends.newest, Key::max);
-        let passed = self.advance_thread(&group, up_to.unwrap_or(end).min(end))?;
+        let up_to = up_to.unwrap_or(end).min(end);
+        let passed = self.advance_thread(&group, up_to, mark)?;
         self.read_entries(&room, &passed).await
     }
 
@@ -136,17 +168,18 @@ impl Inbox {
         let mut passed = BTreeSet::new();
         for group in self.groups(room).await? {
             let Some(up_to) = group.maybe_unread().max() else { continue };
-            passed.extend(self.advance_thread(&group, up_to)?);
+            passed.extend(self.advance_thread(&group, up_to, UnreadMark::TakeBack)?);
         }
         self.read_entries(room, &passed).await
     }
 
     /// Moves a thread's position, and returns the keys of its entries up to there. Ignores a group that is no thread.
-    fn advance_thread(&self, group: &Group, up_to: Key) -> Result<BTreeSet<Key>, RoomError> {
+    fn advance_thread(&self, group: &Group, up_to: Key, mark: UnreadMark) -> Result<BTreeSet<Key>, RoomError> {
         let Some(root) = group.thread() else { return Ok(BTreeSet::new()) };
         let name = group.room();
         self.state.change_for_user(StateChange::ThreadRead { room: name.clone(), root, up_to })?;
-        if group.marked_from().is_some_and(|from| from <= up_to) {
+        let passes_mark = group.marked_from().is_some_and(|from| from <= up_to);
+        if passes_mark && mark == UnreadMark::TakeBack {
             self.state.change_for_user(StateChange::ThreadUnread { room: name.clone(), root, from: None })?;
         }
         Ok(group.keys().filter(|key| *key <= up_to).collect())

@@ -25,6 +25,7 @@ export class ThreadMarks {
   #read = "";
   /** @type {Promise<unknown>} */
   #lastReport = Promise.resolve();
+  #lastRefresh = Promise.resolve();
   /** An unread reply that a jump has passed over. Nothing becomes read until the user is back there. */
   #skipped = "";
 
@@ -43,7 +44,12 @@ export class ThreadMarks {
     return this.#isMarkedHere || this.#hasNewMark;
   }
 
-  async refresh() {
+  refresh() {
+    this.#lastRefresh = this.#loadStatus();
+    return this.#lastRefresh;
+  }
+
+  async #loadStatus() {
     const status = await call("thread-status", this.#thread);
     if (!status) return;
     if (status.marked !== this.#status.marked) this.#hasNewMark = status.marked !== null;
@@ -79,20 +85,17 @@ export class ThreadMarks {
     });
   }
 
-  /**
-   * A report takes back a mark, also one that another window has only just set. So none is sent without need.
-   * @param {string} last
-   */
+  /** @param {string} last */
   async #reportRead(last) {
-    await this.refresh();
+    // A status on its way may have another window's mark, which this report would take back.
+    await this.#lastRefresh.catch(tryLater);
     if (this.#hasNewMark) {
       this.#read = "";
       return;
     }
-    // The inbox hears of the replies on the screen, too, and may have been first.
-    const { following, unread, marked } = this.#status;
-    const isAllRead = following && unread === 0 && marked === null;
-    if (!isAllRead) await call("thread-read", { ...this.#thread, up_to: last });
+    // Reading takes back only a mark that this page knows of. Another window may be setting one right now.
+    const knowsOfMark = this.#status.marked !== null;
+    await call("thread-read", { ...this.#thread, up_to: last, keep_mark: !knowsOfMark });
   }
 
   /** @param {string} key */

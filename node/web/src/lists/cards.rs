@@ -74,9 +74,9 @@ mention: card.mention.map(|mention| Line::new(&mention, self.user.audience())),
     }
 
     #[operation("thread-read", Idempotent, page = Owner)]
-    fn read_thread(&self, room: RoomName, key: Key, up_to: Option<Key>) {
+    fn read_thread(&self, room: RoomName, key: Key, up_to: Option<Key>, #[serde(default)] keep_mark: bool) {
         if self.web.node.capabilities().thread_marks {
-            self.web.node.read_thread(room, key, up_to).await?;
+            self.web.node.read_thread(room, key, up_to, keep_mark).await?;
         }
         Ok(())
     }

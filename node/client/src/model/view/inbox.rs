@@ -46,7 +46,7 @@ pub async fn mark_card(
     match thread {
         None => node.mark_in_inbox(room, key, unread).await,
         Some(_) if unread => node.mark_reply_unread(room, key).await,
-        Some(_) => node.read_thread(room, key, None).await,
+        Some(_) => node.read_thread(room, key, None, false).await,
     }
 }
 

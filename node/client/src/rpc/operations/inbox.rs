@@ -48,8 +48,14 @@ operations! {
     }
 
     #[operation("thread-read", Idempotent)]
-    fn read_thread(&self, room: RoomName, key: Key, up_to: Option<Key>) {
-        Ok(self.node.inbox().read_thread(&room, key, up_to).await?)
+    fn read_thread(&self, room: RoomName, key: Key, up_to: Option<Key>, #[serde(default)] keep_mark: bool) {
+        let inbox = self.node.inbox();
+        if keep_mark {
+            inbox.read_thread_keeping_mark(&room, key, up_to).await?;
+        } else {
+            inbox.read_thread(&room, key, up_to).await?;
+        }
+        Ok(())
     }
 
     #[operation("threads-read", Once)]
