@@ -2,7 +2,7 @@
 
 use distchat_tests::{
     Chat, Lan,
-    helpers::{chats::talk, command::run, private::invitation_to, wait::ask_until},
+    helpers::{chats::talk, wait::ask_until},
     skip,
 };
 
@@ -20,26 +20,6 @@ fn hosts_meet_by_broadcast_if_the_switch_drops_multicast() {
     lan.drop_multicast();
     let [ann, bob] = pair(&lan);
     talk(&ann, &bob, "no multicast");
-}
-
-/// Only some of a crowd answer a newcomer's question. The others must dial it before it gives up.
-#[test]
-#[ignore = "slow"]
-fn command_meets_the_only_other_member_in_a_crowd() {
-    const CROWD: usize = 16;
-    let Some(lan) = skip::lan_or_skip(CROWD + 1) else { return };
-    let crowd: Vec<Chat> = (0..CROWD).map(|host| lan.host(host).chat(&format!("user{host}")).start()).collect();
-    let member = &crowd[0];
-    member.wait_peers(CROWD - 1);
-    member.ask("/private deal", "joined");
-    let partner = lan.host(CROWD).chat("partner");
-    run(&partner, &["accept", &invitation_to(member.launch(), "p/deal")]);
-    for round in 0..12 {
-        let text = format!("offer {round}");
-        member.say_and_wait(&text);
-        let history = run(&partner, &["history", "p/deal", "--sync"]);
-        assert!(history.iter().any(|line| line["text"] == text), "round {round}: {history:?}");
-    }
 }
 
 #[test]

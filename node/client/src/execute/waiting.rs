@@ -2,10 +2,9 @@
 
 use std::time::Duration;
 
-use distchat_node::RoomName;
 use tokio::time::{sleep, timeout};
 
-use crate::features::catch_up::{self, FirstPeerTimeout};
+use crate::features::catch_up::FirstPeerTimeout;
 use crate::features::handover::{self, Keeper};
 use crate::features::private::via::mailbox;
 use crate::model::policy::WaitPolicy;
@@ -51,6 +50,14 @@ impl WaitPolicy {
         }
     }
 
+    /// Like [`Self::for_members`], but a node that was started for this command may wait longer in a hall.
+    pub fn for_first_peer(self, node: &Client) -> FirstPeerTimeout {
+        let usual = self.for_members();
+        let has_default_linger = matches!(self, Self::ToTheEnd { linger_is_given: false, .. });
+        let in_hall = if has_default_linger && self.ends_node(node) { FIND_MEMBERS_IN_HALL } else { usual };
+        FirstPeerTimeout { usual, in_hall }
+    }
+
     /// Returns how long to try a new relay. The node gives up by itself after some seconds.
     pub(super) fn for_relay(self) -> Duration {
         match self {
@@ -81,16 +88,6 @@ impl WaitPolicy {
             Self::Briefly => ANSWER_IN_CHAT,
             Self::ToTheEnd { linger, .. } => linger.max(ANSWER_OF_MEMBERS),
         }
-    }
-
-    /// Waits until an open room is in sync with its peers: see [`catch_up::wait`].
-    pub async fn catch_up(self, node: &Client, room: &RoomName) -> Result<(), String> {
-        let usual = self.for_members();
-        let in_hall = match self {
-            Self::ToTheEnd { is_given: false, .. } => FIND_MEMBERS_IN_HALL,
-            Self::ToTheEnd { is_given: true, .. } | Self::Briefly => usual,
-        };
-        catch_up::wait_within(node, room, FirstPeerTimeout { usual, in_hall }).await
     }
 
     /// Gives a node that was started for this command time to find others.

@@ -18,19 +18,24 @@ const DISCOVERY_TIME: Duration = Duration::from_secs(2);
 /// How long a sync with peers may make no progress.
 const STUCK_AFTER: Duration = Duration::from_secs(60);
 
-/// How long to wait for the first peer of a room. A node that has just started does not know yet whether it is in a hall.
+/// How long to wait for the first peer of a room.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct FirstPeerTimeout {
+pub struct FirstPeerTimeout {
     pub(crate) usual: Duration,
     pub(crate) in_hall: Duration,
 }
 
 impl FirstPeerTimeout {
+    /// A node that has just started does not know yet whether it is in a hall, so it is asked only after the usual time.
     async fn is_over(self, node: &Client, waited: Duration) -> bool {
         if waited < self.usual {
             return false;
         }
-        waited >= self.in_hall || !hall::is_inside(node).await
+        if waited >= self.in_hall {
+            return true;
+        }
+        let is_in_hall = hall::is_inside(node).await;
+        !is_in_hall
     }
 }
 
@@ -42,7 +47,7 @@ pub async fn wait(node: &Client, name: &RoomName, first_peer_timeout: Duration) 
 }
 
 /// Like [`wait`], with another timeout in a hall.
-pub(crate) async fn wait_within(node: &Client, name: &RoomName, timeout: FirstPeerTimeout) -> Result<(), String> {
+pub async fn wait_within(node: &Client, name: &RoomName, timeout: FirstPeerTimeout) -> Result<(), String> {
     // Another process's node reports its state only to programs that want its events.
     let _notices = node.notices().await;
     let mut relays = mailbox::exchange(node, name).await;

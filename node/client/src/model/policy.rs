@@ -70,8 +70,8 @@ pub enum WaitPolicy {
     /// For a chat. Typed lines wait behind the command, and the node can finish the rest later.
     Briefly,
     /// The program ends with the command. If it runs the node, it catches up first and hands its messages over afterwards.
-    /// `linger` is the time from `--linger`, which it waits for others. `is_given` is whether the user has set it.
-    ToTheEnd { linger: Duration, is_given: bool },
+    /// `linger` is the time from `--linger`, which it waits for others.
+    ToTheEnd { linger: Duration, linger_is_given: bool },
 }
 
 /// Who reads the results.

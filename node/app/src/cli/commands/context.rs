@@ -41,7 +41,7 @@ pub(crate) struct Context {
 impl Context {
     pub(crate) fn new(client: Client, args: Args, printer: Printer) -> Self {
         let answers = Answers::new(args.json);
-        let waiting = WaitPolicy::ToTheEnd { linger: args.linger, is_given: args.linger_is_given };
+        let waiting = WaitPolicy::ToTheEnd { linger: args.linger, linger_is_given: args.linger_is_given };
         let policy = Policy::shell(answers.source(), waiting, printer.reader());
         Self { client, args, runs_again: false, printer, policy, answers, teams: Box::default() }
     }

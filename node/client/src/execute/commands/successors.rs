@@ -26,7 +26,7 @@ pub(super) async fn remove(run: &mut Run, who: Vec<String>, yes: bool) -> Result
     let waiting = run.policy().waiting;
     let room = require_private(run.context.current.as_ref())?;
     node.open_room(&room).await?;
-    let behind = private::catch_up(&node, &room, waiting.for_members()).await;
+    let behind = private::catch_up(&node, &room, waiting.for_first_peer(&node)).await;
     run.notices(behind).await;
     tell_alerts(run, &room).await;
     let roll = match Roll::without(&node, &room, &who).await {
@@ -67,7 +67,7 @@ pub(super) async fn move_on(run: &mut Run, moving: Moving) -> Result<(), Problem
     let node = run.node();
     let room = rooms::stored(run).await?;
     team::private::refuse(&node, &room, "cannot be moved: `team room TEAM/ROOM --private` creates another").await?;
-    let behind = moving.catch_up(&node, &room, run.policy().waiting.for_members()).await?;
+    let behind = moving.catch_up(&node, &room, run.policy().waiting.for_first_peer(&node)).await?;
     run.notices(behind).await;
     tell_alerts(run, &room).await;
     let roll = moving.roll(&node, &room).await?;

@@ -8,6 +8,7 @@ use super::run::Run;
 use super::{closed, people, private, unlisted};
 use crate::base::room_kind::RoomKind;
 use crate::execute::waiting::ANSWER_OF_MEMBERS;
+use crate::features::catch_up;
 use crate::features::files::FileAction;
 use crate::features::files::export::{self, ExportProgress, ExportRequest};
 use crate::features::private::invitees::{self, Invitees};
@@ -211,7 +212,8 @@ async fn catch_up_source(run: &mut Run, source: &RoomName) -> Result<(), Problem
     let node = run.node();
     let resolved = node.resolve(source).await?;
     node.visit_room(&resolved).await?;
-    if let Err(why) = run.policy().waiting.catch_up(&node, &resolved).await {
+    let timeout = run.policy().waiting.for_first_peer(&node);
+    if let Err(why) = catch_up::wait_within(&node, &resolved, timeout).await {
         let mut text = format!("{why}: the new room may lack its newest messages");
         if resolved.team().is_some() {
             text += ", and may show messages that were hidden";

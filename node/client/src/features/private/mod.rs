@@ -17,8 +17,6 @@ pub mod secret;
 mod team_digits;
 pub mod via;
 
-use std::time::Duration;
-
 use distchat_node::{AuthorId, Contact, Invitation, Lifetime, RoomName, Secret, Standing, Trust};
 
 use self::invitees::{Invitee, Invitees};
@@ -29,6 +27,7 @@ use self::via::{RelaySource, Via};
 use crate::base::clock;
 use crate::base::hints::Hints;
 use crate::base::room_kind::RoomKind;
+use crate::features::catch_up::{self, FirstPeerTimeout};
 pub use crate::rpc::MEMBERS;
 use crate::rpc::{Client, Problem};
 
@@ -202,8 +201,8 @@ async fn alias_warning(node: &Client, room: &RoomName) -> Option<String> {
 }
 
 /// Lets an open room catch up, so that its newest members are known. Returns a warning if it cannot.
-pub(crate) async fn catch_up(node: &Client, room: &RoomName, first_peer_timeout: Duration) -> Option<String> {
-    let why = crate::features::catch_up::wait(node, room, first_peer_timeout).await.err()?;
+pub(crate) async fn catch_up(node: &Client, room: &RoomName, timeout: FirstPeerTimeout) -> Option<String> {
+    let why = catch_up::wait_within(node, room, timeout).await.err()?;
     Some(format!("{why}: whoever has joined lately may be missing here, and then needs an `invite`"))
 }
 

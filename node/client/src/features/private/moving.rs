@@ -1,11 +1,10 @@
 //! Moving on from any room to a private one, with the people whom the user confirms.
 
-use std::time::Duration;
-
 use distchat_node::{PrivateError, RoomName};
 
 use super::roll::Roll;
 use crate::base::room_kind::RoomKind;
+use crate::features::catch_up::FirstPeerTimeout;
 use crate::rpc::{Client, Problem};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -41,7 +40,7 @@ impl Moving {
         &self,
         node: &Client,
         room: &RoomName,
-        first_peer_timeout: Duration,
+        timeout: FirstPeerTimeout,
     ) -> Result<Option<String>, Problem> {
         if matches!(RoomKind::of(room), RoomKind::Conversation | RoomKind::Notes) {
             return Err(Problem::new(
@@ -56,7 +55,7 @@ impl Moving {
         let is_paused = node.room_info(room).is_some_and(|info| info.state == distchat_node::RoomState::Paused);
         let are_members_named = self.with.is_some();
         // A paused room takes nothing in, so waiting would not help.
-        Ok(if is_paused || are_members_named { None } else { super::catch_up(node, room, first_peer_timeout).await })
+        Ok(if is_paused || are_members_named { None } else { super::catch_up(node, room, timeout).await })
     }
 
     /// Returns who is invited to the new room.

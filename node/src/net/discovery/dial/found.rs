@@ -30,6 +30,7 @@ pub(super) const MAX_UNSURE: usize = 16;
 /// The same once [`WELL_CONNECTED`] peers are connected. More peers are not urgent, and if many nodes start together,
 /// more handshakes at once would only time out.
 const MAX_UNSURE_LATER: usize = 2;
+/// With fewer peers than this, a node always answers a newcomer's mDNS question.
 pub(super) const WELL_CONNECTED: usize = 8;
 /// A well connected node also *rests* after each successful dial, for this many times as long as the handshake took.
 /// Handshakes slow down under load, so nodes that start together keep enough capacity for the chat.

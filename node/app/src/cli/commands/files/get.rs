@@ -154,7 +154,8 @@ impl Get {
             return Ok(wanted);
         }
         let mut catching_up = Box::pin(async {
-            let caught_up = context.policy.waiting.catch_up(&context.client, &self.target).await;
+            let timeout = context.policy.waiting.for_first_peer(&context.client);
+            let caught_up = catch_up::wait_within(&context.client, &self.target, timeout).await;
             caught_up.map_err(|why| Failure::from(catch_up::behind(why)))
         });
         let (prefetched, caught_up) = tokio::select! {

@@ -341,7 +341,7 @@ async fn linger(
         context.client.hand_over().await?;
     }
     let keeper = if are_all_safe { Keeper::MemberOrRelay } else { Keeper::Member };
-    let waiting = WaitPolicy::ToTheEnd { linger: time, is_given: context.args.linger_is_given };
+    let waiting = WaitPolicy::ToTheEnd { linger: time, linger_is_given: true };
     waiting.linger_for(&context.client, keeper).await;
     // Nobody fetches a file whose message has not reached them.
     let time = if room.delivered().await? { time } else { Duration::ZERO };
