@@ -6,8 +6,8 @@ use distchat_tests::{
     Chat, Key, Launch, Machine, PATIENCE, Terminal,
     helpers::{
         chats::pair,
-        command::{command, run},
-        files::{folder, path_text},
+        command::{attempt, command, run},
+        files::{folder, path_text, share},
         screen::{enter, sit},
         shell::wrapped,
         wait::{eventually, wait_event},
@@ -243,4 +243,16 @@ fn edited_caption_keeps_the_name_in_history_and_search() {
     }
     ann.send("/delete");
     eventually("it is gone", || found("budget").is_empty());
+}
+
+#[test]
+fn get_warns_if_a_newer_file_may_exist() {
+    let machine = Machine::loopback();
+    let ann = machine.chat("ann").options(["--linger", "0"]);
+    share(&ann, "general", "plan.txt", b"first draft");
+    let saved_in = folder(&ann, "in");
+    let finished = attempt(&ann, &["get", "general", "-o", path_text(&saved_in)]);
+    assert_eq!(finished.code, Some(0), "{finished:?}");
+    assert!(finished.stderr.concat().contains("general could not catch up"), "{finished:?}");
+    assert_eq!(fs::read(saved_in.join("plan.txt")).unwrap(), b"first draft");
 }

@@ -142,7 +142,7 @@ impl Get {
     }
 
     /// Returns the files that the user means. Catches up first, since a newer file may have the same name.
-    async fn find(&self, context: &Context, room: &Room, save_to: &SaveTarget) -> Result<RequestedFiles, Failure> {
+    async fn find(&self, context: &mut Context, room: &Room, save_to: &SaveTarget) -> Result<RequestedFiles, Failure> {
         let are_ids = |wanted: &RequestedFiles| {
             let is_id = |id: &String| wanted.files.iter().any(|status| status.file.key.id.to_string().starts_with(id));
             !self.which.is_empty() && self.which.iter().all(is_id)
@@ -153,11 +153,9 @@ impl Get {
         {
             return Ok(wanted);
         }
-        let mut catching_up = Box::pin(async {
-            let timeout = context.policy.waiting.for_first_peer(&context.client);
-            let caught_up = catch_up::wait_within(&context.client, &self.target, timeout).await;
-            caught_up.map_err(|why| Failure::from(catch_up::behind(why)))
-        });
+        let node = context.client.clone();
+        let timeout = context.policy.waiting.for_first_peer(&node);
+        let mut catching_up = Box::pin(catch_up::wait_within(&node, &self.target, timeout));
         let (prefetched, caught_up) = tokio::select! {
             caught_up = &mut catching_up => (None, caught_up),
             Some(file) = Box::pin(self.likely_file(context, room, save_to)) => {
@@ -176,13 +174,19 @@ impl Get {
         {
             tracing::info!(%problem, "the fetch of a file that is no longer meant is not cancelled");
         }
-        wanted.map_err(|problem| {
-            let mut failure = Failure::from(problem);
-            if let Err(behind) = caught_up {
-                failure.message += &format!("; {}", behind.message);
+        let Err(why) = caught_up else { return Ok(wanted?) };
+        let behind = catch_up::behind(why).message;
+        match wanted {
+            Ok(wanted) => {
+                context.notice(behind).await?;
+                Ok(wanted)
             }
-            failure
-        })
+            Err(problem) => {
+                let mut failure = Failure::from(problem);
+                failure.message += &format!("; {behind}");
+                Err(failure)
+            }
+        }
     }
 
     async fn matching_files(&self, room: &Room) -> Result<RequestedFiles, Problem> {
