@@ -8,7 +8,7 @@ use distchat_tests::{
     Chat, Machine,
     helpers::{
         chats::pair,
-        command::run,
+        command::{patient, run},
         private::create_private_team,
         wait::{ask_until, greet},
     },
@@ -119,4 +119,13 @@ fn newest_invitation_is_the_default_and_any_can_be_chosen() {
     assert_eq!(run(bob.launch(), &["invite", "p/team"]), run(ann.launch(), &["invite", "p/team"]));
     assert_eq!(run(bob.launch(), &["accept", "ann", "team"])[0]["room"], "p/team-2");
     assert_eq!(pending_invitations(&bob), ["board"]);
+}
+
+#[test]
+fn command_waits_for_an_invitation_that_was_sent_while_the_user_was_away() {
+    let (ann, mut bob) = two_acquaintances();
+    bob.stop();
+    ann.ask("/private party", "joined");
+    ann.ask("/invite bob", "invitation_sent");
+    assert_eq!(run(&patient(bob.launch()), &["accept", "ann", "party"])[0]["room"], "p/party");
 }

@@ -5,11 +5,13 @@ use std::time::Duration;
 use distchat_node::{AuthorId, DeviceKind, Lifetime, PrivateError, RoomName, Secret, TeamError, Trust, safety_code};
 use futures::FutureExt;
 use futures::future::{BoxFuture, join_all};
+use tokio::time::{sleep, timeout};
 
 use super::run::Run;
 use super::{people, posts, successors, unlisted};
 use crate::base::hints::Hints;
 use crate::base::room_kind::RoomKind;
+use crate::execute::waiting::POLL_INTERVAL;
 use crate::features::handover::Keeper;
 use crate::features::private::invitees::{self, Invitees};
 use crate::features::private::report::PrivateReport;
@@ -278,12 +280,26 @@ async fn accept_received(run: &mut Run, which: Option<Secret<String>>) -> Result
         if !means_known_invitation {
             waiting.fetch_mail(&node).await;
         }
+        if let Some(which) = &which {
+            await_invitation(&node, run.context.current.as_ref(), which, patience).await;
+        }
     }
     let current = run.context.current.as_ref();
     if invitations::is_any_meant(&node, current, which.as_ref()).await {
         people::name_before_writing(run).await?;
     }
     invitations::accept_several(&node, current, which.as_ref()).await
+}
+
+/// A node that has just started may have yet to meet the sender.
+async fn await_invitation(node: &Client, current: Option<&RoomName>, which: &Secret<String>, patience: Duration) {
+    let arriving = async {
+        while invitations::is_missing(node, current, which).await {
+            sleep(POLL_INTERVAL).await;
+        }
+    };
+    // If none comes, accepting says so.
+    let _ = timeout(patience, arriving).await;
 }
 
 /// Another device of the user may hold invitations that this one lacks. It is no error if none answers.

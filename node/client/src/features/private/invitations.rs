@@ -98,6 +98,15 @@ pub(crate) async fn is_any_meant(node: &Client, current: Option<&RoomName>, whic
     selected.is_ok_and(|(invitations, _requests)| !invitations.is_empty())
 }
 
+/// Whether `which` names an invitation or a request that this node has not got.
+pub(crate) async fn is_missing(node: &Client, current: Option<&RoomName>, which: &Secret<String>) -> bool {
+    if which.expose().trim() == super::ALL {
+        return false;
+    }
+    let Ok((invitations, requests)) = select(node, current, Some(which)).await else { return true };
+    invitations.is_empty() && requests.is_empty()
+}
+
 /// Accepts invitations, the oldest first. Skips those of strangers and of unconfirmed new keys, and those between which the user has
 /// to choose.
 async fn accept_undisputed(node: &Client, is_meant: impl Fn(&Invitation) -> bool) -> Result<Vec<RoomName>, Problem> {
