@@ -125,7 +125,21 @@ fn newest_invitation_is_the_default_and_any_can_be_chosen() {
 fn command_waits_for_an_invitation_that_was_sent_while_the_user_was_away() {
     let (ann, mut bob) = two_acquaintances();
     bob.stop();
+    // At first ann is a stranger, whose request comes before her invitation.
+    for (label, accept) in [("party", &["accept", "ann"][..]), ("trip", &["accept", "ann", "trip"])] {
+        ann.ask(&format!("/private {label}"), "joined");
+        ann.ask("/invite bob", "invitation_sent");
+        assert_eq!(run(&patient(bob.launch()), accept)[0]["room"], format!("p/{label}"));
+    }
+}
+
+#[test]
+fn command_looks_for_an_invitation_before_it_accepts_an_earlier_request() {
+    let (ann, mut bob) = two_acquaintances();
+    ann.send("/msg bob hello");
+    ask_until(&bob, "/contacts", "contacts", |answer| answer["contacts"][0]["standing"] == "request");
+    bob.stop();
     ann.ask("/private party", "joined");
     ann.ask("/invite bob", "invitation_sent");
-    assert_eq!(run(&patient(bob.launch()), &["accept", "ann", "party"])[0]["room"], "p/party");
+    assert_eq!(run(&patient(bob.launch()), &["accept", "ann"])[0]["room"], "p/party");
 }

@@ -292,14 +292,23 @@ async fn accept_received(run: &mut Run, which: Option<Secret<String>>) -> Result
 }
 
 /// A node that has just started may have yet to meet the sender.
+///
+/// The first match does not end the wait: a stranger's request comes before their invitation, and others may use the same label.
 async fn await_invitation(node: &Client, current: Option<&RoomName>, which: &Secret<String>, patience: Duration) {
-    let arriving = async {
-        while invitations::is_missing(node, current, which).await {
+    if !invitations::is_missing(node, current, which).await {
+        return;
+    }
+    let meeting_sender = async {
+        loop {
+            if let Some(conversation) = invitations::named_sender(node, which).await {
+                return conversation;
+            }
             sleep(POLL_INTERVAL).await;
         }
     };
-    // If none comes, accepting says so.
-    let _ = timeout(patience, arriving).await;
+    // If no invitation comes, accepting says so.
+    let Ok(conversation) = timeout(patience, meeting_sender).await else { return };
+    let _ = catch_up::wait(node, &conversation, patience).await;
 }
 
 /// Another device of the user may hold invitations that this one lacks. It is no error if none answers.

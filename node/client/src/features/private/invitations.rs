@@ -98,13 +98,25 @@ pub(crate) async fn is_any_meant(node: &Client, current: Option<&RoomName>, whic
     selected.is_ok_and(|(invitations, _requests)| !invitations.is_empty())
 }
 
-/// Whether `which` names an invitation or a request that this node has not got.
+/// Whether `which` may mean an invitation that this node has not got.
 pub(crate) async fn is_missing(node: &Client, current: Option<&RoomName>, which: &Secret<String>) -> bool {
     if which.expose().trim() == super::ALL {
         return false;
     }
-    let Ok((invitations, requests)) = select(node, current, Some(which)).await else { return true };
-    invitations.is_empty() && requests.is_empty()
+    match select(node, current, Some(which)).await {
+        Ok((invitations, _requests)) => invitations.is_empty(),
+        Err(problem) => problem.code == PrivateError::Invitation.code(),
+    }
+}
+
+/// Returns the conversation with the person whom `which` names, alone or before a label.
+pub(crate) async fn named_sender(node: &Client, which: &Secret<String>) -> Option<RoomName> {
+    let which = which.expose().trim();
+    if let Ok(conversation) = sender(node, which).await {
+        return Some(conversation);
+    }
+    let (who, _label) = which.rsplit_once(' ')?;
+    sender(node, who).await.ok()
 }
 
 /// Accepts invitations, the oldest first. Skips those of strangers and of unconfirmed new keys, and those between which the user has
