@@ -93,9 +93,9 @@ export class ThreadMarks {
       this.#read = "";
       return;
     }
-    // Reading takes back only a mark that this page knows of. Another window may be setting one right now.
-    const knowsOfMark = this.#status.marked !== null;
-    await call("thread-read", { ...this.#thread, up_to: last, keep_mark: !knowsOfMark });
+    // If this page has seen no mark, any that the node has is new and from another window.
+    const anyMarkIsNew = this.#status.marked === null;
+    await call("thread-read", { ...this.#thread, up_to: last, keep_mark: anyMarkIsNew });
   }
 
   /** @param {string} key */
