@@ -15,8 +15,10 @@ use tar::{Builder, EntryType, Header};
 use super::{assert_exit, names, tree};
 
 fn extract(ann: &Launch, archive: &Path) -> Finished {
-    run(ann, &["share", "general", path_text(archive)]);
-    command(ann, &["get", "general", "--extract", "-o", path_text(&folder(ann, "in"))]).run(b"")
+    let shared = run(ann, &["share", "general", path_text(archive)]);
+    // With an id, `get` does not warn that it could not catch up.
+    let id = shared[0]["id"].as_str().unwrap();
+    command(ann, &["get", "general", id, "--extract", "-o", path_text(&folder(ann, "in"))]).run(b"")
 }
 
 fn assert_sparse_file_is_named(program: &str, options: &[&str]) {
