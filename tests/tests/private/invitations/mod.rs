@@ -8,7 +8,7 @@ use distchat_tests::{
     Chat, Machine,
     helpers::{
         chats::pair,
-        command::{patient, run},
+        command::{attempt, patient, run},
         private::create_private_team,
         wait::{ask_until, greet},
     },
@@ -126,7 +126,13 @@ fn command_waits_for_an_invitation_that_was_sent_while_the_user_was_away() {
     let (ann, mut bob) = two_acquaintances();
     bob.stop();
     // At first ann is a stranger, whose request comes before her invitation.
-    for (label, accept) in [("party", &["accept", "ann"][..]), ("trip", &["accept", "ann", "trip"])] {
+    let ways: [(&str, &[&str]); 4] = [
+        ("party", &["accept", "ann"]),
+        ("trip", &["accept", "ann", "trip"]),
+        ("quiz", &["accept", "quiz"]),
+        ("club", &["accept", "--all"]),
+    ];
+    for (label, accept) in ways {
         ann.ask(&format!("/private {label}"), "joined");
         ann.ask("/invite bob", "invitation_sent");
         assert_eq!(run(&patient(bob.launch()), accept)[0]["room"], format!("p/{label}"));
@@ -142,4 +148,20 @@ fn command_looks_for_an_invitation_before_it_accepts_an_earlier_request() {
     ann.ask("/private party", "joined");
     ann.ask("/invite bob", "invitation_sent");
     assert_eq!(run(&patient(bob.launch()), &["accept", "ann"])[0]["room"], "p/party");
+}
+
+#[test]
+fn command_takes_the_newest_invitation_and_warns_if_it_cannot_ask_for_one() {
+    let (mut ann, mut bob) = two_acquaintances();
+    ann.ask("/private quiz", "joined");
+    invite(&ann, &bob);
+    bob.stop();
+    ann.ask("/private party", "joined");
+    ann.ask("/invite bob", "invitation_sent");
+    assert_eq!(run(&patient(bob.launch()), &["accept", "ann"])[0]["room"], "p/party");
+
+    ann.stop();
+    let alone = attempt(&bob.launch().clone().options(["--linger", "0"]), &["accept", "ann"]);
+    assert_eq!(alone.code, Some(0), "{alone:?}");
+    assert!(alone.stderr.concat().contains("a new invitation may be missing"), "{alone:?}");
 }

@@ -281,7 +281,7 @@ async fn accept_received(run: &mut Run, which: Option<Secret<String>>) -> Result
             waiting.fetch_mail(&node).await;
         }
         if let Some(which) = &which {
-            await_invitation(&node, run.context.current.as_ref(), which, patience).await;
+            fetch_invitations(run, which, patience).await;
         }
     }
     let current = run.context.current.as_ref();
@@ -291,24 +291,42 @@ async fn accept_received(run: &mut Run, which: Option<Secret<String>>) -> Result
     invitations::accept_several(&node, current, which.as_ref()).await
 }
 
-/// A node that has just started may have yet to meet the sender.
-///
-/// The first match does not end the wait: a stranger's request comes before their invitation, and others may use the same label.
-async fn await_invitation(node: &Client, current: Option<&RoomName>, which: &Secret<String>, patience: Duration) {
-    if !invitations::is_missing(node, current, which).await {
+/// Lets a node that has just started get the invitations that `which` may mean.
+async fn fetch_invitations(run: &mut Run, which: &Secret<String>, patience: Duration) {
+    let node = run.node();
+    let waiting = run.policy().waiting;
+    if invitations::is_all(which) {
+        waiting.find_peers(&node).await;
         return;
     }
-    let meeting_sender = async {
-        loop {
-            if let Some(conversation) = invitations::named_sender(node, which).await {
-                return conversation;
-            }
-            sleep(POLL_INTERVAL).await;
+    let current = run.context.current.clone();
+    let was_missing = invitations::is_missing(&node, current.as_ref(), which).await;
+    let meeting_sender = await_sender(&node, current.as_ref(), which);
+    if timeout(patience, meeting_sender).await.is_err() {
+        // Accepting says that there is no such invitation.
+        return;
+    }
+    if let Some(conversation) = invitations::named_sender(&node, which).await {
+        // The sender's newest invitation is meant, and not an older one or the request that comes before it.
+        if let Err(why) = catch_up::wait(&node, &conversation, patience).await {
+            let hint = "a new invitation may be missing; it can also come when you open a room that you share";
+            run.notice(format!("{why}: {hint}")).await;
         }
-    };
-    // If no invitation comes, accepting says so.
-    let Ok(conversation) = timeout(patience, meeting_sender).await else { return };
-    let _ = catch_up::wait(node, &conversation, patience).await;
+    } else if was_missing {
+        // Others may have sent one with the same label.
+        waiting.find_peers(&node).await;
+    }
+}
+
+/// Waits until the node knows the person or the invitation that `which` names.
+async fn await_sender(node: &Client, current: Option<&RoomName>, which: &Secret<String>) {
+    loop {
+        let is_person_known = invitations::named_sender(node, which).await.is_some();
+        if is_person_known || !invitations::is_missing(node, current, which).await {
+            return;
+        }
+        sleep(POLL_INTERVAL).await;
+    }
 }
 
 /// Another device of the user may hold invitations that this one lacks. It is no error if none answers.

@@ -93,16 +93,17 @@ pub(crate) async fn accept_several(
 
 /// Whether `which` selects an invitation, and not only a request or nothing.
 pub(crate) async fn is_any_meant(node: &Client, current: Option<&RoomName>, which: Option<&Secret<String>>) -> bool {
-    let means_all = which.is_some_and(|which| which.expose().trim() == super::ALL);
+    let means_all = which.is_some_and(is_all);
     let selected = if means_all { select(node, None, None).await } else { select(node, current, which).await };
     selected.is_ok_and(|(invitations, _requests)| !invitations.is_empty())
 }
 
+pub(crate) fn is_all(which: &Secret<String>) -> bool {
+    which.expose().trim() == super::ALL
+}
+
 /// Whether `which` may mean an invitation that this node has not got.
 pub(crate) async fn is_missing(node: &Client, current: Option<&RoomName>, which: &Secret<String>) -> bool {
-    if which.expose().trim() == super::ALL {
-        return false;
-    }
     match select(node, current, Some(which)).await {
         Ok((invitations, _requests)) => invitations.is_empty(),
         Err(problem) => problem.code == PrivateError::Invitation.code(),
