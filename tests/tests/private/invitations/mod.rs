@@ -165,3 +165,19 @@ fn command_takes_the_newest_invitation_and_warns_if_it_cannot_ask_for_one() {
     assert_eq!(alone.code, Some(0), "{alone:?}");
     assert!(alone.stderr.concat().contains("a new invitation may be missing"), "{alone:?}");
 }
+
+#[test]
+fn command_with_a_label_sees_a_new_invitation_with_the_same_label() {
+    let (ann, mut bob) = two_acquaintances();
+    ann.ask("/private party", "joined");
+    invite(&ann, &bob);
+    bob.stop();
+    ann.send("/leave p/party");
+    ann.ask("/private party", "joined");
+    ann.say("in the second room");
+    ann.ask("/invite bob", "invitation_sent");
+    let joined = run(&patient(bob.launch()), &["accept", "party"]);
+    let room = joined[0]["room"].as_str().unwrap();
+    let history = run(&patient(bob.launch()), &["history", room, "--sync"]);
+    assert!(history.iter().any(|line| line["text"] == "in the second room"), "{history:?}");
+}

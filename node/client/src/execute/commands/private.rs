@@ -294,32 +294,38 @@ async fn accept_received(run: &mut Run, which: Option<Secret<String>>) -> Result
 /// Lets a node that has just started get the invitations that `which` may mean.
 async fn fetch_invitations(run: &mut Run, which: &Secret<String>, patience: Duration) {
     let node = run.node();
-    let waiting = run.policy().waiting;
     if invitations::is_all(which) {
-        waiting.find_peers(&node).await;
+        fetch_from_peers(run, patience).await;
         return;
     }
-    let current = run.context.current.clone();
-    let was_missing = invitations::is_missing(&node, current.as_ref(), which).await;
-    let meeting_sender = await_sender(&node, current.as_ref(), which);
-    if timeout(patience, meeting_sender).await.is_err() {
-        // Accepting says that there is no such invitation.
+    let recognising = await_person_or_invitation(&node, run.context.current.as_ref(), which);
+    if timeout(patience, recognising).await.is_err() {
+        // The caller reports that nothing matches.
         return;
     }
-    if let Some(conversation) = invitations::named_sender(&node, which).await {
-        // The sender's newest invitation is meant, and not an older one or the request that comes before it.
-        if let Err(why) = catch_up::wait(&node, &conversation, patience).await {
-            let hint = "a new invitation may be missing; it can also come when you open a room that you share";
-            run.notice(format!("{why}: {hint}")).await;
-        }
-    } else if was_missing {
-        // Others may have sent one with the same label.
-        waiting.find_peers(&node).await;
+    let Some(conversation) = invitations::named_sender(&node, which).await else {
+        // There may be others with the same label, such as one to the room's successor.
+        fetch_from_peers(run, patience).await;
+        return;
+    };
+    // The sender's newest invitation is meant, and not an older one or the request that comes before it.
+    if let Err(why) = catch_up::wait(&node, &conversation, patience).await {
+        let hint = "a new invitation may be missing. Opening a room where both of you are members may bring it";
+        run.notice(format!("{why}: {hint}")).await;
     }
 }
 
-/// Waits until the node knows the person or the invitation that `which` names.
-async fn await_sender(node: &Client, current: Option<&RoomName>, which: &Secret<String>) {
+/// Catches up in the conversations with whoever is online. It is no error if nobody is.
+async fn fetch_from_peers(run: &mut Run, patience: Duration) {
+    let node = run.node();
+    run.policy().waiting.find_peers(&node).await;
+    let shared_rooms = node.peers().into_iter().flat_map(|peer| peer.rooms);
+    let conversations: Vec<RoomName> = shared_rooms.filter(RoomName::is_conversation).collect();
+    join_all(conversations.iter().map(|room| catch_up::wait(&node, room, patience))).await;
+}
+
+/// Waits until the node knows what `which` names.
+async fn await_person_or_invitation(node: &Client, current: Option<&RoomName>, which: &Secret<String>) {
     loop {
         let is_person_known = invitations::named_sender(node, which).await.is_some();
         if is_person_known || !invitations::is_missing(node, current, which).await {

@@ -106,6 +106,7 @@ pub(crate) fn is_all(which: &Secret<String>) -> bool {
 pub(crate) async fn is_missing(node: &Client, current: Option<&RoomName>, which: &Secret<String>) -> bool {
     match select(node, current, Some(which)).await {
         Ok((invitations, _requests)) => invitations.is_empty(),
+        // No new invitation would mend another error, such as an ambiguous name.
         Err(problem) => problem.code == PrivateError::Invitation.code(),
     }
 }
