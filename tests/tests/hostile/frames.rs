@@ -16,7 +16,7 @@ use distchat_hostile::{Connection, Stream};
 use distchat_tests::{
     Chat, Mark, PATIENCE,
     helpers::{
-        budget::{self, time},
+        budget::time,
         hostile::{meanwhile, run_hostile},
     },
 };
@@ -288,19 +288,6 @@ fn offers_that_lack_only_their_end_are_held_once() {
 #[test]
 #[ignore = "slow"]
 fn bytes_after_a_request_are_refused_and_cost_nothing() {
-    // A connection reads on until the network task has refused its request, so the scheduler decides a single peak. A
-    // node that holds the bytes has a high peak in every run.
-    const RUNS: usize = 5;
-    let mut peaks: Vec<u64> = (0..RUNS).map(|_| flood_with_bytes_after_requests()).collect();
-    peaks.sort_unstable();
-    let median = peaks[RUNS / 2];
-    let limit = budget::memory(2 * GROWTH);
-    eprintln!("it grew by up to {peaks:?} of {limit} bytes");
-    assert!(median < limit, "it grew by up to {peaks:?} bytes");
-}
-
-/// Floods a new node until it has refused every peer. Returns the most by which its memory grew, in bytes.
-fn flood_with_bytes_after_requests() -> u64 {
     const CONNECTIONS: usize = 40;
     /// A few less than the node accepts.
     const STREAMS: usize = 60;
@@ -336,9 +323,7 @@ fn flood_with_bytes_after_requests() -> u64 {
         // The node tolerates eight of each peer.
         wait_counter(&ann, "malformed", 8 * refused as usize);
     });
-    // Each connection may hold 2 MiB unread. Even the worst run stays below that.
-    memory.peak_is_within(CONNECTIONS as u64 * 2 * 1024 * 1024);
-    memory.peak_growth()
+    memory.peak_is_within(2 * GROWTH);
 }
 
 /// Sends a valid request, then as much as a stream may bring unasked, and never ends the stream. Does so again and again

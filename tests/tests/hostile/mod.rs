@@ -54,16 +54,11 @@ impl Memory {
         Self { pid: chat.pid(), before: gauge::rss(chat.pid()), file_pages: gauge::file_pages(chat.pid()) }
     }
 
-    /// Returns the most by which the memory has grown since then, in bytes.
-    fn peak_growth(&self) -> u64 {
-        gauge::peak(self.pid).saturating_sub(self.before)
-    }
-
     /// Checks that since then the memory has at no time grown beyond this [budget].
     #[track_caller]
     pub(crate) fn peak_is_within(&self, bytes: u64) {
         let limit = budget::memory(bytes);
-        let grown = self.peak_growth();
+        let grown = gauge::peak(self.pid).saturating_sub(self.before);
         eprintln!("from {} KiB it grew by up to {} of {} KiB", self.before / 1024, grown / 1024, limit / 1024);
         assert!(grown < limit, "from {} KiB it grew by up to {} KiB", self.before / 1024, grown / 1024);
     }
