@@ -5,7 +5,7 @@ use std::time::Duration;
 use distchat_node::{AuthorId, DeviceKind, Lifetime, PrivateError, RoomName, Secret, TeamError, Trust, safety_code};
 use futures::FutureExt;
 use futures::future::{BoxFuture, join_all};
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep};
 
 use super::run::Run;
 use super::{people, posts, successors, unlisted};
@@ -298,8 +298,8 @@ async fn fetch_invitations(run: &mut Run, which: &Secret<String>, patience: Dura
         fetch_from_peers(run, patience).await;
         return;
     }
-    let recognising = await_person_or_invitation(&node, run.context.current.as_ref(), which);
-    if timeout(patience, recognising).await.is_err() {
+    let is_known = await_person_or_invitation(&node, run.context.current.as_ref(), which, patience).await;
+    if !is_known {
         // The caller reports that nothing matches.
         return;
     }
@@ -324,12 +324,22 @@ async fn fetch_from_peers(run: &mut Run, patience: Duration) {
     join_all(conversations.iter().map(|room| catch_up::wait(&node, room, patience))).await;
 }
 
-/// Waits until the node knows what `which` names.
-async fn await_person_or_invitation(node: &Client, current: Option<&RoomName>, which: &Secret<String>) {
+/// Waits until the node knows what `which` names. Returns `false` if it does not within `patience`.
+async fn await_person_or_invitation(
+    node: &Client,
+    current: Option<&RoomName>,
+    which: &Secret<String>,
+    patience: Duration,
+) -> bool {
+    let started = Instant::now();
     loop {
         let is_person_known = invitations::named_sender(node, which).await.is_some();
         if is_person_known || !invitations::is_missing(node, current, which).await {
-            return;
+            return true;
+        }
+        // The time is checked between lookups. A timeout could cancel one that was about to find the person.
+        if started.elapsed() >= patience {
+            return false;
         }
         sleep(POLL_INTERVAL).await;
     }
