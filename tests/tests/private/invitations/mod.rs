@@ -8,7 +8,7 @@ use distchat_tests::{
     Chat, Machine,
     helpers::{
         chats::pair,
-        command::{attempt, patient, run},
+        command::{attempt, objects, patient, run},
         private::create_private_team,
         wait::{ask_until, greet},
     },
@@ -153,17 +153,22 @@ fn command_looks_for_an_invitation_before_it_accepts_an_earlier_request() {
 #[test]
 fn command_takes_the_newest_invitation_and_warns_if_it_cannot_ask_for_one() {
     let (mut ann, mut bob) = two_acquaintances();
-    ann.ask("/private quiz", "joined");
-    invite(&ann, &bob);
+    for label in ["club", "trip", "quiz"] {
+        ann.ask(&format!("/private {label}"), "joined");
+        invite(&ann, &bob);
+    }
     bob.stop();
     ann.ask("/private party", "joined");
     ann.ask("/invite bob", "invitation_sent");
     assert_eq!(run(&patient(bob.launch()), &["accept", "ann"])[0]["room"], "p/party");
 
     ann.stop();
-    let alone = attempt(&bob.launch().clone().options(["--linger", "0"]), &["accept", "ann"]);
-    assert_eq!(alone.code, Some(0), "{alone:?}");
-    assert!(alone.stderr.concat().contains("a new invitation may be missing"), "{alone:?}");
+    let hasty = bob.launch().clone().options(["--linger", "0"]);
+    for (which, room) in [("ann", "p/quiz"), ("trip", "p/trip"), ("--all", "p/club")] {
+        let alone = attempt(&hasty, &["accept", which]);
+        assert_eq!(objects(&alone)[0]["room"], room);
+        assert!(alone.stderr.concat().contains("a new invitation may be missing"), "{which}: {alone:?}");
+    }
 }
 
 #[test]

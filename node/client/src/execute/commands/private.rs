@@ -1,10 +1,11 @@
 //! The commands for private rooms and contacts.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use distchat_node::{AuthorId, DeviceKind, Lifetime, PrivateError, RoomName, Secret, TeamError, Trust, safety_code};
 use futures::FutureExt;
-use futures::future::{BoxFuture, join_all};
+use futures::future::{BoxFuture, join, join_all};
 use tokio::time::{Instant, sleep};
 
 use super::run::Run;
@@ -285,7 +286,8 @@ async fn accept_received(run: &mut Run, which: Option<Secret<String>>) -> Result
         }
     }
     let current = run.context.current.as_ref();
-    if invitations::is_any_meant(&node, current, which.as_ref()).await {
+    let meant = invitations::meant(&node, current, which.as_ref()).await;
+    if !meant.is_empty() {
         people::name_before_writing(run).await?;
     }
     invitations::accept_several(&node, current, which.as_ref()).await
@@ -294,55 +296,51 @@ async fn accept_received(run: &mut Run, which: Option<Secret<String>>) -> Result
 /// Lets a node that has just started get the invitations that `which` may mean.
 async fn fetch_invitations(run: &mut Run, which: &Secret<String>, patience: Duration) {
     let node = run.node();
-    if invitations::is_all(which) {
-        fetch_from_peers(run, patience).await;
+    let waiting = run.policy().waiting;
+    let senders = await_senders(&node, run.context.current.as_ref(), which, patience).await;
+    if senders.is_empty() {
         return;
     }
-    let is_known = await_person_or_invitation(&node, run.context.current.as_ref(), which, patience).await;
-    if !is_known {
-        // The caller reports that nothing matches.
-        return;
-    }
-    let Some(conversation) = invitations::named_sender(&node, which).await else {
-        // There may be others with the same label, such as one to the room's successor.
-        fetch_from_peers(run, patience).await;
-        return;
+    // A sender's newest invitation is meant, and not an older one or the request that comes before it.
+    let asking_senders = join_all(senders.iter().map(|conversation| catch_up::wait(&node, conversation, patience)));
+    let names_person = invitations::named_sender(&node, which).await.is_some();
+    let asking_others = async {
+        // Somebody else may have sent an invitation with the same label, such as one to the room's successor.
+        if !names_person {
+            waiting.find_peers(&node).await;
+            fetch_from_peers(&node, patience).await;
+        }
     };
-    // The sender's newest invitation is meant, and not an older one or the request that comes before it.
-    if let Err(why) = catch_up::wait(&node, &conversation, patience).await {
+    let (answers, ()) = join(asking_senders, asking_others).await;
+    for why in answers.into_iter().filter_map(Result::err) {
         let hint = "a new invitation may be missing. Opening a room where both of you are members may bring it";
         run.notice(format!("{why}: {hint}")).await;
     }
 }
 
-/// Catches up in the conversations with whoever is online. It is no error if nobody is.
-async fn fetch_from_peers(run: &mut Run, patience: Duration) {
-    let node = run.node();
-    run.policy().waiting.find_peers(&node).await;
-    let shared_rooms = node.peers().into_iter().flat_map(|peer| peer.rooms);
-    let conversations: Vec<RoomName> = shared_rooms.filter(RoomName::is_conversation).collect();
-    join_all(conversations.iter().map(|room| catch_up::wait(&node, room, patience))).await;
-}
-
-/// Waits until the node knows what `which` names. Returns `false` if it does not within `patience`.
-async fn await_person_or_invitation(
+/// Waits for up to `patience` until `which` means somebody's invitation, or a person. Returns their conversations.
+async fn await_senders(
     node: &Client,
     current: Option<&RoomName>,
     which: &Secret<String>,
     patience: Duration,
-) -> bool {
+) -> BTreeSet<RoomName> {
     let started = Instant::now();
     loop {
-        let is_person_known = invitations::named_sender(node, which).await.is_some();
-        if is_person_known || !invitations::is_missing(node, current, which).await {
-            return true;
-        }
-        // The time is checked between lookups. A timeout could cancel one that was about to find the person.
-        if started.elapsed() >= patience {
-            return false;
+        let senders = invitations::senders(node, current, which).await;
+        // The time is checked between lookups. A timeout could cancel one that was about to find a sender.
+        if !senders.is_empty() || started.elapsed() >= patience {
+            return senders;
         }
         sleep(POLL_INTERVAL).await;
     }
+}
+
+/// Catches up in the conversations with whoever is online. It is no error if nobody is.
+async fn fetch_from_peers(node: &Client, patience: Duration) {
+    let shared_rooms = node.peers().into_iter().flat_map(|peer| peer.rooms);
+    let conversations: Vec<RoomName> = shared_rooms.filter(RoomName::is_conversation).collect();
+    join_all(conversations.iter().map(|room| catch_up::wait(node, room, patience))).await;
 }
 
 /// Another device of the user may hold invitations that this one lacks. It is no error if none answers.

@@ -1,5 +1,7 @@
 //! Invitations that travel in conversations: choosing which to accept or decline.
 
+use std::collections::BTreeSet;
+
 use distchat_node::{Contact, Invitation, Move, PrivateError, RoomName, Secret, Standing};
 
 use super::report::{self, PrivateReport};
@@ -91,24 +93,24 @@ pub(crate) async fn accept_several(
     }
 }
 
-/// Whether `which` selects an invitation, and not only a request or nothing.
-pub(crate) async fn is_any_meant(node: &Client, current: Option<&RoomName>, which: Option<&Secret<String>>) -> bool {
-    let means_all = which.is_some_and(is_all);
+/// Returns the invitations that `which` selects. If it is wrong there are none, and accepting says why.
+pub(crate) async fn meant(
+    node: &Client,
+    current: Option<&RoomName>,
+    which: Option<&Secret<String>>,
+) -> Vec<Invitation> {
+    let means_all = which.is_some_and(|which| which.expose().trim() == super::ALL);
     let selected = if means_all { select(node, None, None).await } else { select(node, current, which).await };
-    selected.is_ok_and(|(invitations, _requests)| !invitations.is_empty())
+    selected.map(|(invitations, _requests)| invitations).unwrap_or_default()
 }
 
-pub(crate) fn is_all(which: &Secret<String>) -> bool {
-    which.expose().trim() == super::ALL
-}
-
-/// Whether `which` may mean an invitation that this node has not got.
-pub(crate) async fn is_missing(node: &Client, current: Option<&RoomName>, which: &Secret<String>) -> bool {
-    match select(node, current, Some(which)).await {
-        Ok((invitations, _requests)) => invitations.is_empty(),
-        // No new invitation would mend another error, such as an ambiguous name.
-        Err(problem) => problem.code == PrivateError::Invitation.code(),
+/// Returns the conversations that brought the invitations that `which` selects, or else that with the person it names.
+pub(crate) async fn senders(node: &Client, current: Option<&RoomName>, which: &Secret<String>) -> BTreeSet<RoomName> {
+    let invitations = meant(node, current, Some(which)).await;
+    if invitations.is_empty() {
+        return named_sender(node, which).await.into_iter().collect();
     }
+    invitations.into_iter().map(|invitation| invitation.via).collect()
 }
 
 /// Returns the conversation with the person whom `which` names, alone or before a label.
