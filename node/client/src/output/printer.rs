@@ -66,9 +66,13 @@ impl Printer {
     }
 
     fn push(&mut self, lines: Vec<OutputLine>) {
+        // Each stream has its own thread, so a notice on stderr could overtake the data that it belongs between.
+        let has_data = lines.iter().any(|line| matches!(line, OutputLine::Data(_)));
+        let keeps_order = has_data && self.stdout.is_also_stderr();
         for line in lines {
             match line {
                 OutputLine::Data(text) => self.stdout.push(&text),
+                OutputLine::Notice(text) if keeps_order => self.stdout.push(&text),
                 OutputLine::Notice(text) => self.diagnostics.say(&text),
             }
         }

@@ -1,7 +1,7 @@
 //! A successor shows the rooms before it.
 
 use distchat_tests::{
-    Chat, Machine,
+    Chat, Machine, Terminal,
     helpers::{
         command::{assert_refused, attempt, find_line, run, texts, whole_history},
         devices::link,
@@ -142,6 +142,24 @@ fn successor_with_another_label_has_both_names() {
         &["edit", "p/team", "--id", old["id"].as_str().unwrap(), "x"],
         "written in p/team-old",
     );
+}
+
+#[test]
+fn history_on_a_terminal_has_its_dividers_between_the_right_lines() {
+    let machine = Machine::loopback();
+    let ann = machine.chat("ann").nick("ann").options(["--linger", "0"]);
+    run(&ann, &["private", "team"]);
+    run(&ann, &["send", "p/team", "before the move"]);
+    run(&ann, &["move", "p/team", "crew", "--yes"]);
+    run(&ann, &["send", "p/team", "after the move"]);
+    let expected = ["written in p/team-old", "before the move", "moved here from p/team-old", "after the move"];
+    // The streams' threads would race, so one run could be right by chance.
+    for _ in 0..10 {
+        let terminal = Terminal::start(ann.clone().plain().options(["history", "p/team"]), (200, 30));
+        let screen = terminal.wait("all lines", |screen| expected.iter().all(|text| screen.contains(text)));
+        let rows = expected.map(|text| screen.find(text).unwrap().1);
+        assert!(rows.is_sorted(), "{screen}");
+    }
 }
 
 #[test]

@@ -131,10 +131,25 @@ pub fn is_unread() -> bool {
     false
 }
 
+/// Whether stdout and stderr lead to the same place, as on a terminal or after `2>&1`.
+#[cfg(unix)]
+fn is_stdout_also_stderr() -> bool {
+    use rustix::fs::fstat;
+    let (Ok(stdout), Ok(stderr)) = (fstat(std::io::stdout()), fstat(std::io::stderr())) else { return false };
+    (stdout.st_dev, stdout.st_ino) == (stderr.st_dev, stderr.st_ino)
+}
+
+#[cfg(not(unix))]
+fn is_stdout_also_stderr() -> bool {
+    use std::io::IsTerminal;
+    std::io::stdout().is_terminal() && std::io::stderr().is_terminal()
+}
+
 /// Stdout for a program that keeps printing. It collects lines, and hands them to a [`Pipe`] together.
 pub struct SessionOutput {
     pending: String,
     pipe: Pipe,
+    is_also_stderr: bool,
 }
 
 impl SessionOutput {
@@ -142,12 +157,19 @@ impl SessionOutput {
     pub fn start() -> std::io::Result<Self> {
         // Without this buffer, Rust's stdout would flush at every line.
         let stream = std::io::BufWriter::with_capacity(64 * 1024, std::io::stdout());
-        Self::to(stream)
+        let output = Self::to(stream)?;
+        Ok(Self { is_also_stderr: is_stdout_also_stderr(), ..output })
     }
 
     /// Writes to `stream` instead of stdout.
     pub fn to(stream: impl Write + Send + 'static) -> std::io::Result<Self> {
-        Ok(Self { pending: String::new(), pipe: Pipe::start("stdout", QUEUE, stream)? })
+        let pipe = Pipe::start("stdout", QUEUE, stream)?;
+        Ok(Self { pending: String::new(), pipe, is_also_stderr: false })
+    }
+
+    /// Whether the reader of this output reads stderr in the same place.
+    pub(crate) fn is_also_stderr(&self) -> bool {
+        self.is_also_stderr
     }
 
     /// Adds a line to what will be written.
