@@ -66,13 +66,14 @@ impl Printer {
     }
 
     fn push(&mut self, lines: Vec<OutputLine>) {
-        // Each stream has its own thread, so a notice on stderr could overtake the data that it belongs between.
-        let has_data = lines.iter().any(|line| matches!(line, OutputLine::Data(_)));
-        let keeps_order = has_data && self.stdout.is_also_stderr();
-        for line in lines {
+        let last_data = lines.iter().rposition(|line| matches!(line, OutputLine::Data(_)));
+        for (position, line) in lines.into_iter().enumerate() {
+            // Each stream has its own thread, so a heading or divider on stderr could appear beside the wrong data.
+            let precedes_data = last_data.is_some_and(|last| position < last);
+            let goes_with_data = precedes_data && self.stdout.is_also_stderr();
             match line {
                 OutputLine::Data(text) => self.stdout.push(&text),
-                OutputLine::Notice(text) if keeps_order => self.stdout.push(&text),
+                OutputLine::Notice(text) if goes_with_data => self.stdout.push(&text),
                 OutputLine::Notice(text) => self.diagnostics.say(&text),
             }
         }
