@@ -299,11 +299,13 @@ async fn fetch_invitations(run: &mut Run, which: &Secret<String>, patience: Dura
     let waiting = run.policy().waiting;
     let senders = await_senders(&node, run.context.current.as_ref(), which, patience).await;
     if senders.is_empty() {
+        // The time for finding others is up, but an invitation may be on its way from a connected peer.
+        fetch_from_peers(&node, patience).await;
         return;
     }
+    let names_person = invitations::named_sender(&node, which).await.is_some();
     // A sender's newest invitation is meant, and not an older one or the request that comes before it.
     let asking_senders = join_all(senders.iter().map(|conversation| catch_up::wait(&node, conversation, patience)));
-    let names_person = invitations::named_sender(&node, which).await.is_some();
     let asking_others = async {
         // Somebody else may have sent an invitation with the same label, such as one to the room's successor.
         if !names_person {

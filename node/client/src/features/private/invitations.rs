@@ -262,7 +262,7 @@ fn is_called(invitation: &Invitation, word: &str) -> bool {
 async fn sender(node: &Client, who: &str) -> Result<RoomName, Problem> {
     let unknown = |problem: Problem| {
         let why = "you have no invitation from this person or with this label: `contacts` lists yours. If you pasted \
-                   one, it has a typo: it looks like `team~` and 32 letters and digits";
+                   one, it has a typo: an invitation looks like `team~` and 32 letters and digits";
         if problem.code == "ambiguous-person" { problem } else { Problem::new(PrivateError::Invitation.code(), why) }
     };
     match node.find_contact(who.to_owned()).await {
