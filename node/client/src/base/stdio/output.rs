@@ -135,7 +135,8 @@ pub fn is_unread() -> bool {
 #[cfg(unix)]
 fn is_stdout_also_stderr() -> bool {
     use rustix::fs::fstat;
-    let (Ok(stdout), Ok(stderr)) = (fstat(std::io::stdout()), fstat(std::io::stderr())) else { return false };
+    let Ok(stdout) = fstat(std::io::stdout()) else { return false };
+    let Ok(stderr) = fstat(std::io::stderr()) else { return false };
     (stdout.st_dev, stdout.st_ino) == (stderr.st_dev, stderr.st_ino)
 }
 

@@ -331,7 +331,8 @@ async fn await_senders(
     loop {
         let senders = invitations::senders(node, current, which).await;
         // The time is checked between lookups. A timeout could cancel one that was about to find a sender.
-        if !senders.is_empty() || started.elapsed() >= patience {
+        let is_time_up = started.elapsed() >= patience;
+        if !senders.is_empty() || is_time_up {
             return senders;
         }
         sleep(POLL_INTERVAL).await;

@@ -108,7 +108,8 @@ pub(crate) async fn meant(
 pub(crate) async fn senders(node: &Client, current: Option<&RoomName>, which: &Secret<String>) -> BTreeSet<RoomName> {
     let invitations = meant(node, current, Some(which)).await;
     if invitations.is_empty() {
-        return named_sender(node, which).await.into_iter().collect();
+        let conversation = named_sender(node, which).await;
+        return conversation.into_iter().collect();
     }
     invitations.into_iter().map(|invitation| invitation.via).collect()
 }
