@@ -58,6 +58,22 @@ fn host(machine: &Machine) -> Option<u64> {
 }
 
 #[test]
+fn history_says_if_the_running_node_was_not_in_the_room() {
+    const BEHIND: &str = "newer messages may be missing";
+    let machine = Machine::loopback();
+    let command = |words: &[&str]| machine.chat("ann").options(["--linger", "0"]).options(words).run(b"");
+    command(&["send", "lunch", "hello"]);
+    let _daemon = daemon(machine.chat("ann"));
+
+    let closed = command(&["history", "lunch"]);
+    assert_eq!(text_of(&closed.stdout[0]), "hello");
+    assert!(closed.stderr.concat().contains(BEHIND), "{closed:?}");
+    let open = command(&["history", "general"]);
+    assert_eq!(open.code, Some(0), "{open:?}");
+    assert!(!open.stderr.concat().contains(BEHIND), "{open:?}");
+}
+
+#[test]
 #[ignore = "slow"]
 fn several_chats_and_commands_use_one_node() {
     let machine = Machine::loopback();

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use distchat_node::{RoomInfo, RoomRelay};
+use distchat_node::{AuthorId, RoomInfo, RoomRelay};
 
 use super::private::via::mailbox;
-use crate::rpc::Client;
+use crate::rpc::{Client, Room};
 
 /// How often to check whether the messages have reached somebody.
 const DELIVERY_POLL: Duration = Duration::from_millis(50);
@@ -70,6 +70,14 @@ async fn is_kept(node: &Client, keeper: Keeper) -> bool {
     }
     // Only its author deposits a message, so a member who has it does not replace the relay.
     is_delivered(node, rooms).await && !relays.iter().any(mailbox::is_depositing)
+}
+
+/// Whether a person has the user's direct messages, or others carry them. With `--no-envelopes`, nobody carries any.
+pub(crate) async fn has_left_for(node: &Client, addressee: AuthorId) -> bool {
+    let Ok(contact) = node.find_contact(addressee.to_string()).await else { return false };
+    let is_carried = node.carried(contact.room.clone()).await.is_ok_and(|keys| !keys.is_empty());
+    let conversation = Room::new(node.clone(), contact.room);
+    is_carried || conversation.delivered().await.unwrap_or(false)
 }
 
 /// Whether a room's relay has the messages, and no member is connected who could take them.

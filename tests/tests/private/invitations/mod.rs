@@ -8,7 +8,7 @@ use distchat_tests::{
     Chat, Machine,
     helpers::{
         chats::pair,
-        command::{attempt, objects, patient, run},
+        command::{assert_refused, attempt, objects, offline, patient, run},
         private::create_private_team,
         wait::{ask_until, greet},
     },
@@ -169,6 +169,29 @@ fn command_takes_the_newest_invitation_and_warns_if_it_cannot_ask_for_one() {
         assert_eq!(objects(&alone)[0]["room"], room);
         assert!(alone.stderr.concat().contains("a new invitation may be missing"), "{which}: {alone:?}");
     }
+}
+
+#[test]
+fn command_says_if_an_invitation_has_not_left_the_computer() {
+    const WAITS: &str = "the invitation has not reached bob yet";
+    let (mut ann, mut bob) = two_acquaintances();
+    create_private_team(&[&ann]);
+    ann.stop();
+    let delivered = attempt(&patient(ann.launch()), &["invite", "p/team", "bob"]);
+    assert_eq!(objects(&delivered)[0]["event"], "invitation_sent");
+    assert!(!delivered.stderr.concat().contains(WAITS), "{delivered:?}");
+
+    bob.stop();
+    run(&offline(&ann), &["private", "club"]);
+    let waiting = attempt(&offline(&ann), &["invite", "p/club", "bob"]);
+    assert_eq!(objects(&waiting)[0]["event"], "invitation_sent");
+    assert!(waiting.stderr.concat().contains(WAITS), "{waiting:?}");
+}
+
+#[test]
+fn accepting_all_of_none_says_that_there_is_no_invitation() {
+    let ann = Machine::loopback().chat("ann").options(["--linger", "0"]);
+    assert_refused(&ann, &["accept", "--all"], "you have no invitation");
 }
 
 #[test]

@@ -230,7 +230,9 @@ fn script_gets_the_files_since_the_move_first_and_old_copies_go_with_their_room(
     }
     let old = listed(ann.launch()).into_iter().find(|file| file["name"] == "zqdeleted.txt").unwrap();
     assert_eq!(old["earlier"], "p/team-old");
-    run(bob.launch(), &["delete", "p/team-old", "--id", old["id"].as_str().unwrap()]);
+    let deleted = attempt(bob.launch(), &["delete", "p/team-old", "--id", old["id"].as_str().unwrap()]);
+    assert_eq!(deleted.code, Some(0), "{deleted:?}");
+    assert!(deleted.stderr.concat().contains("removed from p/team-old may still see the old text"), "{deleted:?}");
     eventually("the deleted file is gone", || !is_on_disk(ann.launch(), "zqdeleted content"));
     assert!(is_on_disk(ann.launch(), "zqthinned content"));
     run(ann.launch(), &["forget", "p/team-old", "--from", "bob", "--yes"]);

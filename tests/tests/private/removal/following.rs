@@ -4,7 +4,7 @@ use distchat_tests::{
     Browser, Chat, Key, Machine, PATIENCE,
     helpers::{
         chats::pair,
-        command::{author, offline, run, texts},
+        command::{attempt, author, offline, patient, run, texts},
         page::Server,
         private::{invitation, members},
         screen::{SIZE, enter, sit, wait_gone, wait_typed},
@@ -222,6 +222,45 @@ fn remove_catches_up_first_or_says_that_it_could_not() {
     let moved = run(ann.launch(), &["remove", "p/team", "eve", "--yes", "--linger", "30"]);
     assert_eq!(nicks(&moved[0]["members"]), ["bob"]);
     assert_eq!(wait_event(&bob, "invited")["replaces"], "p/team");
+}
+
+#[test]
+#[ignore = "slow"]
+fn remove_and_move_say_if_the_invitations_have_not_left_the_computer() {
+    const WAITS: &str = "the invitation has not reached bob yet";
+    let machine = Machine::loopback();
+    let [mut ann, bob, _cem, _eve] = members(&machine, ["ann", "bob", "cem", "eve"]);
+    ann.stop();
+    let delivered = attempt(&patient(ann.launch()), &["remove", "p/team", "eve", "--yes"]);
+    assert_eq!(delivered.code, Some(0), "{delivered:?}");
+    assert!(!delivered.stderr.concat().contains("has not reached"), "{delivered:?}");
+    wait_event(&bob, "invited");
+
+    for command in [["remove", "p/team", "cem", "--yes"], ["move", "p/team", "team", "--yes"]] {
+        let waiting = attempt(&offline(&ann), &command);
+        assert_eq!(waiting.code, Some(0), "{waiting:?}");
+        assert!(waiting.stderr.concat().contains(WAITS), "{waiting:?}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn accept_names_the_removed_person_in_a_competing_room() {
+    let machine = Machine::loopback();
+    let [ann, bob, eve] = members(&machine, ["ann", "bob", "eve"]);
+    ann.ask("/remove eve yes", "moved");
+    eve.ask("/remove ann yes", "moved");
+    ask_until(&bob, "/contacts", "contacts", |answer| answer["invitations"].as_array().unwrap().len() == 2);
+
+    let followed = attempt(bob.launch(), &["accept", "ann"]);
+    let said = followed.stderr.concat();
+    assert!(said.contains("still waiting: eve"), "{followed:?}");
+    assert!(said.contains("who was removed from p/team"), "{followed:?}");
+    assert!(!said.contains("can read this p/team"), "{followed:?}");
+
+    let switched = attempt(bob.launch(), &["accept", "eve"]);
+    let warning = switched.stderr.iter().find(|line| line.contains("can read this p/team"));
+    assert!(warning.is_some_and(|line| line.contains("eve")), "{switched:?}");
 }
 
 #[test]

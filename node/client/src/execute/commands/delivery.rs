@@ -2,7 +2,7 @@
 //!
 //! A direct message is *carried* once another node has it in an envelope.
 
-use distchat_node::{Key, RoomName, RoomRelay};
+use distchat_node::{AuthorId, Key, RoomName, RoomRelay};
 use tokio::time::{sleep, timeout};
 
 use super::run::Run;
@@ -12,7 +12,7 @@ use crate::execute::warnings;
 use crate::features::hall;
 use crate::features::handover::{self, Keeper};
 use crate::features::nearby::{self, MAX_SEEN_ROOMS};
-use crate::features::private::report::PrivateReport;
+use crate::features::private::report::{self, PrivateReport};
 use crate::features::private::via::mailbox;
 use crate::features::private::via::report::RelayReport;
 use crate::features::team::private::PrivateRoom;
@@ -161,6 +161,26 @@ async fn locate_direct_message(run: &mut Run, room: &Room, last: Key) -> Result<
     run.tell(Report::Private(PrivateReport::Undelivered(room))).await;
     if hall::is_inside(node).await {
         run.notice(hall::NEEDS_SHARED_ROOM.to_owned()).await;
+    }
+    Ok(())
+}
+
+/// Gives others time to fetch the invitations to these people, if the node ends now. Says whose are still here only.
+pub(super) async fn hand_over_invitations(run: &mut Run, invited: &[AuthorId]) -> Result<(), Problem> {
+    let node = run.node();
+    let waiting = run.policy().waiting;
+    if !waiting.ends_node(&node) {
+        return Ok(());
+    }
+    waiting.linger(&node).await;
+    let mut unreached = Vec::new();
+    for contact in node.contacts().await? {
+        if invited.contains(&contact.author) && !handover::has_left_for(&node, contact.author).await {
+            unreached.push(contact);
+        }
+    }
+    if !unreached.is_empty() {
+        run.notice(report::invitation_waits(&unreached)).await;
     }
     Ok(())
 }

@@ -20,7 +20,7 @@ use crate::features::{catch_up, devices};
 use crate::model::command::{Command, KEY_CHOSEN_LATER};
 use crate::model::question::{self, Question, addressee, new_key};
 use crate::model::report::{COPIES_STAY, Report};
-use crate::rpc::{Problem, Room};
+use crate::rpc::{Client, Problem, Room};
 
 /// How many characters are quoted of a message that was edited or deleted.
 const OLD_TEXT_EXCERPT: usize = 200;
@@ -101,16 +101,22 @@ pub(super) async fn change_line(run: &mut Run, post: Post, id: Option<String>) -
     run.policy().waiting.linger(&node).await;
 
     let name = room.name();
-    let successions =
-        if RoomKind::of(name).has_invitation() { node.successions().await.unwrap_or_default() } else { Vec::new() };
-    let is_earlier_room = successions.iter().any(|succession| succession.earlier == *name);
     // Members have moved on from an earlier room, so a change there may not reach them soon.
     let is_alone = node.room_info(name).is_none_or(|info| info.peers == 0);
-    if is_earlier_room && is_alone && !room.delivered().await? {
+    if is_alone && is_earlier_room(&node, name).await && !room.delivered().await? {
         let notice = format!("nobody else is in {name} now: the others keep the message until you are online together");
         run.notice(notice).await;
     }
     Ok(())
+}
+
+/// Whether the user has moved on from this room to a successor.
+async fn is_earlier_room(node: &Client, room: &RoomName) -> bool {
+    if !RoomKind::of(room).has_invitation() {
+        return false;
+    }
+    let successions = node.successions().await.unwrap_or_default();
+    successions.iter().any(|succession| succession.earlier == *room)
 }
 
 async fn post_in(run: &mut Run, room: &Room, mut post: Post, id: Option<&str>) -> Result<(), Problem> {
@@ -130,8 +136,13 @@ async fn post_in(run: &mut Run, room: &Room, mut post: Post, id: Option<&str>) -
         }
     }
     people::name_before_writing(run).await?;
+    let is_revision = post.is_revision();
     run.outcome.posted = store(run, room, post).await?;
     run.notices(confirmation_text).await;
+    let name = room.name();
+    if is_revision && is_earlier_room(room.client(), name).await {
+        run.notice(format!("whoever was removed from {name} may still see the old text")).await;
+    }
     Ok(())
 }
 

@@ -9,11 +9,12 @@ use futures::future::{BoxFuture, join, join_all};
 use tokio::time::{Instant, sleep};
 
 use super::run::Run;
-use super::{people, posts, successors, unlisted};
+use super::{delivery, people, posts, successors, unlisted};
 use crate::base::hints::Hints;
 use crate::base::room_kind::RoomKind;
 use crate::execute::waiting::POLL_INTERVAL;
 use crate::features::handover::Keeper;
+use crate::features::private::invitations::Accepted;
 use crate::features::private::invitees::{self, Invitees};
 use crate::features::private::report::PrivateReport;
 use crate::features::private::via::report::RelayReport;
@@ -219,7 +220,7 @@ async fn invite(run: &mut Run, who: Option<Invitees>) -> Result<(), Problem> {
     conclude(run, reports).await?;
     if is_sent {
         run.warn_of_former_colleagues(&authors).await;
-        waiting.linger(&node).await;
+        delivery::hand_over_invitations(run, &authors).await?;
     }
     Ok(())
 }
@@ -247,13 +248,14 @@ async fn accept_and_fetch(run: &mut Run, which: Option<Secret<String>>) -> Resul
     {
         return run.ask(question).await;
     }
-    let reports = match which {
+    let Accepted { reports, warning } = match which {
         Some(text) if secret::is_meant(text.expose()) => {
             // A damaged invitation fails below, and must not leave the user with a new name.
             if via::invitation::is_whole(text.expose()) {
                 people::name_before_meeting(run).await?;
             }
-            vec![PrivateReport::Joined(via::invitation::accept(&node, text).await?)]
+            let room = via::invitation::accept(&node, text).await?;
+            Accepted::plainly(vec![PrivateReport::Joined(room)])
         }
         Some(text) if secret::has_relay_address(text.expose()) => {
             let why = "this is only a relay's address: an invitation begins with the room's label and a `~`";
@@ -263,6 +265,7 @@ async fn accept_and_fetch(run: &mut Run, which: Option<Secret<String>>) -> Resul
     };
     let teams: Vec<String> = reports.iter().filter_map(joined_team).collect();
     conclude(run, reports).await?;
+    run.notices(warning).await;
     for team in teams {
         fetch_team(run, &team).await?;
     }
@@ -271,7 +274,7 @@ async fn accept_and_fetch(run: &mut Run, which: Option<Secret<String>>) -> Resul
 }
 
 /// Accepts an invitation or a request that was sent to the user.
-async fn accept_received(run: &mut Run, which: Option<Secret<String>>) -> Result<Vec<PrivateReport>, Problem> {
+async fn accept_received(run: &mut Run, which: Option<Secret<String>>) -> Result<Accepted, Problem> {
     let node = run.node();
     let waiting = run.policy().waiting;
     if let Some(patience) = waiting.for_own_node(&node) {
@@ -320,7 +323,8 @@ async fn fetch_invitations(run: &mut Run, which: &Secret<String>, patience: Dura
     }
 }
 
-/// Waits for up to `patience` until `which` means somebody's invitation, or a person. Returns their conversations.
+/// Waits until `which` means somebody's invitation, or a person. Returns the conversations with these people, or none
+/// once `patience` is over.
 async fn await_senders(
     node: &Client,
     current: Option<&RoomName>,

@@ -13,7 +13,7 @@ use crate::features::private::via::gaps;
 use crate::features::{catch_up, files, search};
 use crate::model::command::{HISTORY, HistorySelection, Listing};
 use crate::model::report::Report;
-use crate::rpc::{MAX_FOUND, Problem, Room};
+use crate::rpc::{Client, MAX_FOUND, Problem, Room};
 
 /// How many messages are read at once.
 const PAGE_SIZE: usize = 256;
@@ -48,10 +48,11 @@ pub(super) async fn topic(run: &mut Run) -> Result<(), Problem> {
 
 pub(super) async fn read(run: &mut Run, listing: Listing, sync: bool) -> Result<(), Problem> {
     let node = run.node();
+    // This is asked first, because the visit opens the room.
+    let absence = why_absent(&node, &run.current()?);
     let room = if sync { visit_in_sync(run).await? } else { rooms::visit_stored(run).await? };
-    if !sync && !node.is_attached() {
-        let hint = "distchat was not running, so newer messages may be missing: --sync fetches them first";
-        run.notice(hint.to_owned()).await;
+    if !sync && let Some(why) = absence {
+        run.notice(format!("{why}, so newer messages may be missing: --sync fetches them first")).await;
     }
     Box::pin(report_gaps(run, &room, &listing, sync)).await?;
     if room.name().is_conversation() {
@@ -68,6 +69,16 @@ pub(super) async fn read(run: &mut Run, listing: Listing, sync: bool) -> Result<
         Listing::Deferred(_) => {}
     }
     Ok(())
+}
+
+/// Says why the node has not been getting a room's messages, if it has not.
+fn why_absent(node: &Client, room: &RoomName) -> Option<String> {
+    if !node.is_attached() {
+        return Some("distchat was not running".to_owned());
+    }
+    // A node opens private rooms and conversations by itself.
+    let is_closed = room.is_public() && node.room(room).is_none();
+    is_closed.then(|| format!("{room} was not open in the running distchat"))
 }
 
 /// Visits the current room, and waits until it is in sync. If that fails, what is here can still be read.

@@ -9,12 +9,25 @@ use super::{MIN_KEY_DIGITS, allow, is_key, requests};
 use crate::base::room_kind::RoomKind;
 use crate::rpc::{Client, Problem};
 
+/// What came of accepting.
+pub(crate) struct Accepted {
+    pub(crate) reports: Vec<PrivateReport>,
+    /// Names the removed people who can read the room that was joined.
+    pub(crate) warning: Option<String>,
+}
+
+impl Accepted {
+    pub(crate) fn plainly(reports: Vec<PrivateReport>) -> Self {
+        Self { reports, warning: None }
+    }
+}
+
 /// Accepts what `which` selects. Of one person's invitations, that is the newest.
 async fn accept(
     node: &Client,
     current: Option<&RoomName>,
     which: Option<&Secret<String>>,
-) -> Result<PrivateReport, Problem> {
+) -> Result<Accepted, Problem> {
     let (mut invitations, requests) = select(node, current, which).await?;
     // In a room that was moved, the user means its successor.
     let is_successor =
@@ -26,15 +39,27 @@ async fn accept(
         (Some(newest), _) if invitations.iter().all(|other| other.via == newest.via) => {
             // Successors are accepted in their order, so that each takes over from the one before.
             let successor = invitations.iter().find(|other| other.label == newest.label && other.replaces.is_some());
-            node.accept_invitation(successor.unwrap_or(newest).key).await.map(PrivateReport::Joined)
+            join(node, successor.unwrap_or(newest)).await
         }
-        (None, [request]) => accept_request(node, request).await,
+        (None, [request]) => {
+            let report = accept_request(node, request).await?;
+            Ok(Accepted::plainly(vec![report]))
+        }
         (None, []) => Err(nothing_to_accept(node, which).await),
         _ => Err(Problem::new(
             "usage",
             "several people are waiting: `contacts` lists them, and `accept WHO` chooses one",
         )),
     }
+}
+
+async fn join(node: &Client, invitation: &Invitation) -> Result<Accepted, Problem> {
+    // A move is no longer listed once the user has followed it. An older node lists none.
+    let moves = node.moves().await.unwrap_or_default();
+    let followed = moves.iter().find(|moved| moved.invitation == Some(invitation.key));
+    let warning = followed.and_then(report::kept_in_successor);
+    let room = node.accept_invitation(invitation.key).await?;
+    Ok(Accepted { reports: vec![PrivateReport::Joined(room)], warning })
 }
 
 /// A conversation becomes a request when its key leaves the team, also if it was stolen.
@@ -75,7 +100,7 @@ pub(crate) async fn accept_several(
     node: &Client,
     current: Option<&RoomName>,
     which: Option<&Secret<String>>,
-) -> Result<Vec<PrivateReport>, Problem> {
+) -> Result<Accepted, Problem> {
     let word = which.map_or("", |which| which.expose().trim());
     // If this accepts nothing, or the node is too old for it, `accept` below tries the other meanings of `which`.
     let joined = match accept_undisputed(node, |invitation| word == super::ALL || replaces(invitation, word)).await {
@@ -83,13 +108,17 @@ pub(crate) async fn accept_several(
         joined => joined?,
     };
     match (&joined[..], word) {
-        ([], super::ALL) => Err(Problem::new(
-            "no-invitation",
-            "no invitation can be accepted unseen: that needs a known sender, and no competing invitation; `contacts` \
-             lists all",
-        )),
-        ([], _) => Ok(vec![accept(node, current, which).await?]),
-        _ => Ok(joined.into_iter().map(PrivateReport::Joined).collect()),
+        ([], super::ALL) => {
+            let why = if node.invitations().await?.is_empty() {
+                "you have no invitation"
+            } else {
+                "no invitation can be accepted unseen: that needs a known sender, and no competing invitation; \
+                 `contacts` lists all"
+            };
+            Err(Problem::new("no-invitation", why))
+        }
+        ([], _) => accept(node, current, which).await,
+        _ => Ok(Accepted::plainly(joined.into_iter().map(PrivateReport::Joined).collect())),
     }
 }
 

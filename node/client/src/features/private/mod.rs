@@ -173,12 +173,25 @@ pub(crate) async fn after_joining(node: &Client, reports: &[PrivateReport], hint
         notices.push(format!("{what} in {room} disappear after {lifetime}; members can still make copies"));
     }
     notices.extend(alias_warning(node, room).await);
-    if let Some(invitation) = other_invitation
-        && let (_rows, Some(text)) = PrivateReport::Invited(invitation.into()).text(hints)
-    {
-        notices.push(format!("still waiting: {text}"));
+    if let Some(invitation) = other_invitation {
+        for reminder in reminders(node, invitation).await {
+            let (_rows, text) = reminder.text(hints);
+            notices.extend(text.map(|text| format!("still waiting: {text}")));
+        }
     }
     notices
+}
+
+/// Returns what reminds the user of an invitation. One to a successor does not say who was removed, nor that another
+/// competes with it. So all moves of its room are told in its place.
+async fn reminders(node: &Client, invitation: Invitation) -> Vec<PrivateReport> {
+    let mut moves = node.moves().await.unwrap_or_default();
+    moves.retain(|moved| invitation.replaces.as_ref() == Some(&moved.room));
+    let is_told_by_move = moves.iter().any(|moved| moved.invitation == Some(invitation.key));
+    if !is_told_by_move {
+        return vec![PrivateReport::Invited(invitation.into())];
+    }
+    moves.into_iter().map(|moved| PrivateReport::MovedOn(moved.into())).collect()
 }
 
 /// Whether an invitation is to a successor, or is recent.

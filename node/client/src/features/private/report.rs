@@ -404,6 +404,12 @@ pub fn retired(contact: &Contact, offered: &[AuthorId]) -> String {
     format!("{} has replaced their key, and the old one gets no more messages. {}", who(contact), offers(offered))
 }
 
+/// Says that an invitation to these contacts is on this computer only.
+pub(crate) fn invitation_waits(contacts: &[Contact]) -> String {
+    let names = list(contacts.iter().map(|contact| partner_name(&contact.room).to_owned()));
+    format!("the invitation has not reached {names} yet: they get it once they are online while distchat runs here")
+}
+
 /// Names the keys that are offered in place of a retired one.
 pub(crate) fn offers(offered: &[AuthorId]) -> String {
     let keys = list(offered.iter().map(AuthorId::short));
@@ -490,6 +496,15 @@ pub fn moved_on(moved: &Move) -> String {
          removal that is missing{}",
         kept.unwrap_or_default()
     )
+}
+
+/// Warns somebody who has followed this move of the removed people who are in the new room.
+pub(super) fn kept_in_successor(moved: &Move) -> Option<String> {
+    if moved.kept.is_empty() {
+        return None;
+    }
+    let kept = list(moved.kept.iter().map(person));
+    Some(format!("{kept} can read this {}, although removed from the one that you were in", moved.room))
 }
 
 fn lifetime_clause(lifetime: Option<Lifetime>, wording: Wording) -> String {

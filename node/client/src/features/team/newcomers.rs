@@ -10,7 +10,7 @@ use super::team_of;
 use crate::features::catch_up;
 use crate::features::handover::{self, Keeper};
 use crate::features::private::via::mailbox;
-use crate::rpc::{Client, Problem, Room};
+use crate::rpc::{Client, Problem};
 
 const POLL: Duration = Duration::from_millis(50);
 
@@ -43,7 +43,7 @@ pub(crate) async fn deliver(
     let is_at_relay = deposit(node, room).await?;
     let mut waiting = Vec::new();
     for person in absent {
-        if !is_at_relay || !has_invitation_left(node, &person).await {
+        if !is_at_relay || !handover::has_left_for(node, person.author).await {
             waiting.push(person);
         }
     }
@@ -81,12 +81,4 @@ async fn deposit(node: &Client, room: &RoomName) -> Result<bool, Problem> {
     let mut relays = node.relays().await?;
     relays.retain(|relay| relay.room.team() == room.team());
     Ok(relays.iter().all(|relay| relay.is_deposited))
-}
-
-/// Whether the person has the user's direct messages, or others carry them. With `--no-envelopes`, nobody does.
-async fn has_invitation_left(node: &Client, person: &Person) -> bool {
-    let Ok(contact) = node.find_contact(person.author.to_string()).await else { return false };
-    let is_carried = node.carried(contact.room.clone()).await.is_ok_and(|keys| !keys.is_empty());
-    let conversation = Room::new(node.clone(), contact.room);
-    is_carried || conversation.delivered().await.unwrap_or(false)
 }
