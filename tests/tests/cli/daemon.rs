@@ -63,14 +63,21 @@ fn history_says_if_the_running_node_was_not_in_the_room() {
     let machine = Machine::loopback();
     let command = |words: &[&str]| machine.chat("ann").options(["--linger", "0"]).options(words).run(b"");
     command(&["send", "lunch", "hello"]);
+    command(&["private", "club"]);
     let _daemon = daemon(machine.chat("ann"));
 
     let closed = command(&["history", "lunch"]);
     assert_eq!(text_of(&closed.stdout[0]), "hello");
     assert!(closed.stderr.concat().contains(BEHIND), "{closed:?}");
-    let open = command(&["history", "general"]);
-    assert_eq!(open.code, Some(0), "{open:?}");
-    assert!(!open.stderr.concat().contains(BEHIND), "{open:?}");
+    for room in ["general", "p/club"] {
+        let open = command(&["history", room]);
+        assert_eq!(open.code, Some(0), "{open:?}");
+        assert!(!open.stderr.concat().contains(BEHIND), "{open:?}");
+    }
+    let leaving = machine.chat("ann").room("general").run(b"/leave p/club\n");
+    assert_eq!(leaving.code, Some(0), "{leaving:?}");
+    let left = command(&["history", "p/club"]);
+    assert!(left.stderr.concat().contains(BEHIND), "{left:?}");
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use distchat_node::{AuthorId, RoomInfo, RoomRelay};
+use distchat_node::{RoomInfo, RoomName, RoomRelay};
 
 use super::private::via::mailbox;
 use crate::rpc::{Client, Room};
@@ -72,12 +72,17 @@ async fn is_kept(node: &Client, keeper: Keeper) -> bool {
     is_delivered(node, rooms).await && !relays.iter().any(mailbox::is_depositing)
 }
 
-/// Whether a person has the user's direct messages, or others carry them. With `--no-envelopes`, nobody carries any.
-pub(crate) async fn has_left_for(node: &Client, addressee: AuthorId) -> bool {
-    let Ok(contact) = node.find_contact(addressee.to_string()).await else { return false };
-    let is_carried = node.carried(contact.room.clone()).await.is_ok_and(|keys| !keys.is_empty());
-    let conversation = Room::new(node.clone(), contact.room);
-    is_carried || conversation.delivered().await.unwrap_or(false)
+/// Whether all of the user's messages in a conversation are delivered, or carried by others. With `--no-envelopes`,
+/// nobody carries any.
+pub(crate) async fn is_passed_on(node: &Client, conversation: &RoomName) -> bool {
+    let has_carried = node.carried(conversation.clone()).await.is_ok_and(|keys| !keys.is_empty());
+    // A node of an older release cannot tell.
+    let has_uncarried = node.has_uncarried(conversation.clone()).await.unwrap_or(false);
+    if has_carried && !has_uncarried {
+        return true;
+    }
+    let room = Room::new(node.clone(), conversation.clone());
+    room.delivered().await.unwrap_or(false)
 }
 
 /// Whether a room's relay has the messages, and no member is connected who could take them.

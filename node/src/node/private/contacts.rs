@@ -146,4 +146,14 @@ impl Node {
         let room = self.inner.rooms.require(conversation)?;
         room.carried().await
     }
+
+    /// Whether a conversation has an own message that the other author has not confirmed, and that is not
+    /// [carried](Self::carried) either. Invitations count, too.
+    ///
+    /// # Errors
+    /// If the history cannot be read or the node has shut down.
+    pub async fn has_uncarried(&self, conversation: &RoomName) -> Result<bool, RoomError> {
+        let room = self.inner.rooms.require(conversation)?;
+        room.has_uncarried().await
+    }
 }

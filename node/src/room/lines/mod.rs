@@ -249,6 +249,12 @@ impl Room {
         Ok(letters.into_iter().map(|letter| letter.key).collect())
     }
 
+    /// Whether an own message is neither confirmed, nor carried by another node.
+    pub(crate) async fn has_uncarried(&self) -> Result<bool, RoomError> {
+        let letters = self.shared.store.outbox(self.slot.number, Stage::Waiting..=Stage::Sealed, 1).await?;
+        Ok(!letters.is_empty())
+    }
+
     /// Returns those of these own messages that are *deposited*: the room's relay has them.
     async fn deposited(&self, own: &[Key]) -> Result<Vec<Key>, RoomError> {
         if !self.name().is_private() {

@@ -232,7 +232,7 @@ fn script_gets_the_files_since_the_move_first_and_old_copies_go_with_their_room(
     assert_eq!(old["earlier"], "p/team-old");
     let deleted = attempt(bob.launch(), &["delete", "p/team-old", "--id", old["id"].as_str().unwrap()]);
     assert_eq!(deleted.code, Some(0), "{deleted:?}");
-    assert!(deleted.stderr.concat().contains("removed from p/team-old may still see the old text"), "{deleted:?}");
+    assert!(deleted.stderr.concat().contains("moved on from p/team-old may still see the old text"), "{deleted:?}");
     eventually("the deleted file is gone", || !is_on_disk(ann.launch(), "zqdeleted content"));
     assert!(is_on_disk(ann.launch(), "zqthinned content"));
     run(ann.launch(), &["forget", "p/team-old", "--from", "bob", "--yes"]);

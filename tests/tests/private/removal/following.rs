@@ -4,7 +4,7 @@ use distchat_tests::{
     Browser, Chat, Key, Machine, PATIENCE,
     helpers::{
         chats::pair,
-        command::{attempt, author, offline, patient, run, texts},
+        command::{assert_refused, attempt, author, offline, patient, run, texts},
         page::Server,
         private::{invitation, members},
         screen::{SIZE, enter, sit, wait_gone, wait_typed},
@@ -252,15 +252,50 @@ fn accept_names_the_removed_person_in_a_competing_room() {
     eve.ask("/remove ann yes", "moved");
     ask_until(&bob, "/contacts", "contacts", |answer| answer["invitations"].as_array().unwrap().len() == 2);
 
+    let listed = attempt(bob.launch(), &["contacts"]);
+    assert!(listed.stderr.iter().any(|line| line.contains("ann") && line.contains("removed eve")), "{listed:?}");
+
     let followed = attempt(bob.launch(), &["accept", "ann"]);
     let said = followed.stderr.concat();
     assert!(said.contains("still waiting: eve"), "{followed:?}");
     assert!(said.contains("who was removed from p/team"), "{followed:?}");
-    assert!(!said.contains("can read this p/team"), "{followed:?}");
+    assert!(!said.contains("can read the new p/team"), "{followed:?}");
 
     let switched = attempt(bob.launch(), &["accept", "eve"]);
-    let warning = switched.stderr.iter().find(|line| line.contains("can read this p/team"));
+    let warning = switched.stderr.iter().find(|line| line.contains("can read the new p/team"));
     assert!(warning.is_some_and(|line| line.contains("eve")), "{switched:?}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn dismissed_room_of_the_removed_is_neither_offered_nor_accepted_unseen() {
+    let machine = Machine::loopback();
+    let [ann, bob, eve] = members(&machine, ["ann", "bob", "eve"]);
+    ann.ask("/remove eve yes", "moved");
+    wait_event(&bob, "invited");
+    bob.ask("/accept", "joined");
+    eve.ask("/remove ann yes", "moved");
+    bob.wait_for("eve's invitation", PATIENCE, |event| is(event, "invited") && event["from"]["nick"] == "eve");
+    bob.ask("/dismiss", "dismissed");
+
+    let created = attempt(bob.launch(), &["private", "chess"]);
+    assert_eq!(created.code, Some(0), "{created:?}");
+    assert!(!created.stderr.concat().contains("still waiting"), "{created:?}");
+    assert_refused(bob.launch(), &["accept", "--all"], "no invitation can be accepted unseen");
+}
+
+#[test]
+#[ignore = "slow"]
+fn carried_message_does_not_hide_that_a_later_invitation_waits() {
+    let machine = Machine::loopback();
+    let [mut ann, mut bob, _eve] = members(&machine, ["ann", "bob", "eve"]);
+    bob.stop();
+    ann.stop();
+    let sent = run(&ann.launch().clone().options(["--linger", "6"]), &["send", "dm/bob", "earlier"]);
+    assert!(sent.iter().any(|event| is(event, "carried")), "{sent:?}");
+
+    let removed = attempt(&offline(&ann), &["remove", "p/team", "eve", "--yes"]);
+    assert!(removed.stderr.concat().contains("the invitation has not reached bob yet"), "{removed:?}");
 }
 
 #[test]

@@ -165,7 +165,7 @@ async fn locate_direct_message(run: &mut Run, room: &Room, last: Key) -> Result<
     Ok(())
 }
 
-/// Gives others time to fetch the invitations to these people, if the node ends now. Says whose are still here only.
+/// If the node ends now, gives others time to fetch the invitations. Names the people whose invitation has not left.
 pub(super) async fn hand_over_invitations(run: &mut Run, invited: &[AuthorId]) -> Result<(), Problem> {
     let node = run.node();
     let waiting = run.policy().waiting;
@@ -175,7 +175,7 @@ pub(super) async fn hand_over_invitations(run: &mut Run, invited: &[AuthorId]) -
     waiting.linger(&node).await;
     let mut unreached = Vec::new();
     for contact in node.contacts().await? {
-        if invited.contains(&contact.author) && !handover::has_left_for(&node, contact.author).await {
+        if invited.contains(&contact.author) && !handover::is_passed_on(&node, &contact.room).await {
             unreached.push(contact);
         }
     }

@@ -111,7 +111,7 @@ pub(super) async fn change_line(run: &mut Run, post: Post, id: Option<String>) -
 }
 
 /// Whether the user has moved on from this room to a successor.
-async fn is_earlier_room(node: &Client, room: &RoomName) -> bool {
+pub(super) async fn is_earlier_room(node: &Client, room: &RoomName) -> bool {
     if !RoomKind::of(room).has_invitation() {
         return false;
     }
@@ -141,7 +141,7 @@ async fn post_in(run: &mut Run, room: &Room, mut post: Post, id: Option<&str>) -
     run.notices(confirmation_text).await;
     let name = room.name();
     if is_revision && is_earlier_room(room.client(), name).await {
-        run.notice(format!("whoever was removed from {name} may still see the old text")).await;
+        run.notice(format!("whoever has not moved on from {name} may still see the old text")).await;
     }
     Ok(())
 }

@@ -458,6 +458,13 @@ async fn contacts(run: &mut Run) -> Result<(), Problem> {
     }
     reports.extend(roll::awaited(&node).await);
     run.tell_private(reports).await;
+    // An invitation's row does not say who was removed. A chat shows that in an alert.
+    if !run.policy().shows_events {
+        let hints = run.policy().hints;
+        for moved in node.moves().await.unwrap_or_default() {
+            run.notices(private::report::offered_move(&moved, hints)).await;
+        }
+    }
     run.warn_of_former_colleagues(&authors).await;
     Ok(())
 }

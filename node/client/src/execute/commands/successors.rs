@@ -6,7 +6,7 @@ use distchat_node::RoomName;
 
 use super::private::{conclude, require_private};
 use super::run::Run;
-use super::{delivery, people, rooms, unlisted};
+use super::{delivery, people, posts, rooms, unlisted};
 use crate::base::room_kind::{RoomKind, Successor};
 use crate::execute::warnings;
 use crate::features::private::moving::Moving;
@@ -109,8 +109,7 @@ pub(super) async fn dismiss(run: &mut Run) -> Result<(), Problem> {
         None => require_private(run.context.current.as_ref())?,
     };
     node.dismiss_moves(room.clone()).await?;
-    let successions = node.successions().await.unwrap_or_default();
-    let is_earlier_room = successions.iter().any(|succession| succession.earlier == room);
+    let is_earlier_room = posts::is_earlier_room(&node, &room).await;
     // If the user has moved on from this room, dismissing ends their wait for the others. Otherwise it means staying.
     let report = if is_earlier_room { PrivateReport::Unawaited(room) } else { PrivateReport::Dismissed(room) };
     run.tell(Report::Private(report)).await;

@@ -153,8 +153,8 @@ pub(crate) async fn named_sender(node: &Client, which: &Secret<String>) -> Optio
     sender(node, who).await.ok()
 }
 
-/// Accepts invitations, the oldest first. Skips those of strangers and of unconfirmed new keys, and those between which the user has
-/// to choose.
+/// Accepts invitations, the oldest first. Skips those of strangers and of unconfirmed new keys, those between which the user has
+/// to choose, and those to a room that the user has chosen not to follow into.
 async fn accept_undisputed(node: &Client, is_meant: impl Fn(&Invitation) -> bool) -> Result<Vec<RoomName>, Problem> {
     let contacts = node.contacts().await?;
     let mut meant = node.invitations().await?;
@@ -174,7 +174,7 @@ async fn accept_undisputed(node: &Client, is_meant: impl Fn(&Invitation) -> bool
             node.retirements().await?.iter().any(|retirement| retirement.offered.contains(&invitation.from.author));
         // A fellow member who moves a room need not be a contact. But a new key may be a thief's.
         let is_trusted = is_known || (invitation.replaces.is_some() && !is_new_key);
-        if is_trusted && !is_disputed(invitation, &moves) {
+        if is_trusted && !is_disputed(invitation, &moves) && !is_dismissed(invitation, &moves) {
             match node.accept_invitation(key).await {
                 Ok(room) if joined.contains(&room) => {}
                 Ok(room) => joined.push(room),
@@ -200,6 +200,13 @@ fn is_disputed(invitation: &Invitation, moves: &[Move]) -> bool {
         // Somebody else has continued the user's room without the sender.
         !moved.is_rival && moved.left_out.contains(&invitation.from)
     })
+}
+
+/// Whether this invitation is to a successor, but none of the open `moves` offers it: the user has chosen to stay.
+pub(super) fn is_dismissed(invitation: &Invitation, moves: &[Move]) -> bool {
+    let is_to_successor = invitation.replaces.as_ref().is_some_and(|room| RoomKind::of(room) == RoomKind::Private);
+    let is_offered = moves.iter().any(|moved| moved.invitation == Some(invitation.key));
+    is_to_successor && !is_offered
 }
 
 /// Declines what `which` selects, which must be from one person, and for one label.

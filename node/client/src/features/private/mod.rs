@@ -163,7 +163,6 @@ pub(crate) async fn after_joining(node: &Client, reports: &[PrivateReport], hint
     let joined =
         reports.iter().find_map(|report| if let PrivateReport::Joined(room) = report { Some(room) } else { None });
     let Some(room) = joined else { return Vec::new() };
-    let other_invitation = node.invitations().await.unwrap_or_default().into_iter().rfind(needs_reminder);
 
     let mut notices = Vec::new();
     let lifetime = node.full_name(room).await.ok().and_then(|name| name.lifetime());
@@ -173,25 +172,32 @@ pub(crate) async fn after_joining(node: &Client, reports: &[PrivateReport], hint
         notices.push(format!("{what} in {room} disappear after {lifetime}; members can still make copies"));
     }
     notices.extend(alias_warning(node, room).await);
-    if let Some(invitation) = other_invitation {
-        for reminder in reminders(node, invitation).await {
-            let (_rows, text) = reminder.text(hints);
-            notices.extend(text.map(|text| format!("still waiting: {text}")));
-        }
+    for reminder in reminders(node, hints).await {
+        notices.push(format!("still waiting: {reminder}"));
     }
     notices
 }
 
-/// Returns what reminds the user of an invitation. One to a successor does not say who was removed, nor that another
-/// competes with it. So all moves of its room are told in its place.
-async fn reminders(node: &Client, invitation: Invitation) -> Vec<PrivateReport> {
-    let mut moves = node.moves().await.unwrap_or_default();
-    moves.retain(|moved| invitation.replaces.as_ref() == Some(&moved.room));
-    let is_told_by_move = moves.iter().any(|moved| moved.invitation == Some(invitation.key));
-    if !is_told_by_move {
-        return vec![PrivateReport::Invited(invitation.into())];
+/// Reminds the user of their newest invitation. If that is to a successor, this describes all offered moves of its
+/// room, because they say who was removed, and may compete.
+async fn reminders(node: &Client, hints: Hints) -> Vec<String> {
+    let mut waiting = node.invitations().await.unwrap_or_default();
+    waiting.retain(needs_reminder);
+    let mut moves = Vec::new();
+    // A node of an older release lists no moves.
+    if let Ok(open) = node.moves().await {
+        waiting.retain(|invitation| !invitations::is_dismissed(invitation, &open));
+        moves = open;
     }
-    moves.into_iter().map(|moved| PrivateReport::MovedOn(moved.into())).collect()
+    let Some(newest) = waiting.pop() else { return Vec::new() };
+
+    moves.retain(|moved| newest.replaces.as_ref() == Some(&moved.room));
+    let offers: Vec<String> = moves.iter().filter_map(|moved| report::offered_move(moved, hints)).collect();
+    if !offers.is_empty() {
+        return offers;
+    }
+    let (_rows, notice) = PrivateReport::Invited(newest.into()).text(hints);
+    notice.into_iter().collect()
 }
 
 /// Whether an invitation is to a successor, or is recent.

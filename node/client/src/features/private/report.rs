@@ -488,7 +488,7 @@ pub fn moved_on(moved: &Move) -> String {
     let advice = if moved.is_earlier {
         "Theirs is older, so everybody should go there"
     } else {
-        "This one is older, so everybody should come here"
+        "Yours is older, so everybody should come to it"
     };
     let kept = (!moved.kept.is_empty()).then(|| format!(". Theirs still has {}", list(moved.kept.iter().map(person))));
     format!(
@@ -498,13 +498,20 @@ pub fn moved_on(moved: &Move) -> String {
     )
 }
 
+/// Says who has moved on, and how to follow. Returns `None` if the user is not invited. Unlike [`after_move`], this may
+/// be read in any room.
+pub(crate) fn offered_move(moved: &Move, hints: Hints) -> Option<String> {
+    let id = moved.invitation?.id.short();
+    Some(format!("{}; `{}accept {id}` joins the new room", moved_on(moved), hints.prefix()))
+}
+
 /// Warns somebody who has followed this move of the removed people who are in the new room.
 pub(super) fn kept_in_successor(moved: &Move) -> Option<String> {
     if moved.kept.is_empty() {
         return None;
     }
     let kept = list(moved.kept.iter().map(person));
-    Some(format!("{kept} can read this {}, although removed from the one that you were in", moved.room))
+    Some(format!("{kept} had been removed from your previous room, but can read the new {}", moved.room))
 }
 
 fn lifetime_clause(lifetime: Option<Lifetime>, wording: Wording) -> String {

@@ -43,7 +43,7 @@ pub(crate) async fn deliver(
     let is_at_relay = deposit(node, room).await?;
     let mut waiting = Vec::new();
     for person in absent {
-        if !is_at_relay || !handover::has_left_for(node, person.author).await {
+        if !is_at_relay || !is_invitation_passed_on(node, &person).await {
             waiting.push(person);
         }
     }
@@ -81,4 +81,9 @@ async fn deposit(node: &Client, room: &RoomName) -> Result<bool, Problem> {
     let mut relays = node.relays().await?;
     relays.retain(|relay| relay.room.team() == room.team());
     Ok(relays.iter().all(|relay| relay.is_deposited))
+}
+
+async fn is_invitation_passed_on(node: &Client, person: &Person) -> bool {
+    let Ok(contact) = node.find_contact(person.author.to_string()).await else { return false };
+    handover::is_passed_on(node, &contact.room).await
 }

@@ -179,6 +179,12 @@ operations! {
         Ok(self.node.carried(&room).await?)
     }
 
+    /// Whether one of the user's unconfirmed direct messages is on this node only.
+    #[operation("has-uncarried", Idempotent, answer = "uncarried")]
+    fn has_uncarried(&self, room: RoomName) -> bool {
+        Ok(self.node.has_uncarried(&room).await?)
+    }
+
     #[operation("receive-invitations", Idempotent)]
     fn receive_invitations(&self) {
         Ok(self.node.receive_invitations().await?)
