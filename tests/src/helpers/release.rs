@@ -2,6 +2,7 @@
 
 use std::{fs, os::unix::fs::PermissionsExt, process::Command, time::UNIX_EPOCH};
 
+pub use super::command::has_command;
 use crate::{Launch, Machine, binary::workspace};
 
 /// When the files of releases 0.5 to 0.7 were written, in seconds since 1970.
@@ -29,10 +30,6 @@ pub fn clock_after(days: i64) -> String {
 
 pub fn other(launch: Launch) -> Launch {
     launch.program(std::env::var_os("DISTCHAT_OTHER_BIN").expect("DISTCHAT_OTHER_BIN names a program"))
-}
-
-pub fn has_command(launch: &Launch, command: &str) -> bool {
-    launch.clone().plain().options(["help"]).options(command.split(' ')).run(b"").code == Some(0)
 }
 
 #[cfg(target_os = "linux")]

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use distchat_tests::{
     Chat, Lan, Launch, PATIENCE,
     helpers::{
-        command::{attempt, run, run_plain, string_of},
+        command::{attempt, has_command, run, run_plain, string_of},
         devices::link,
         files::{get, share},
         private::invitation_to,
@@ -45,12 +45,14 @@ impl Hall {
         self.lan.host(host).chat(&name).nick(&name).env("DISTCHAT_TEST_HALL", "3,0")
     }
 
-    /// Returns two chats that are not connected, the later ones first.
+    /// Returns two chats that are not connected, the later ones first. Neither has release 0.4, which knows no files
+    /// and no direct messages.
     fn strangers(&self) -> (&Chat, &Chat) {
-        for one in self.chats.iter().rev() {
+        let able: Vec<&Chat> = self.chats.iter().rev().filter(|chat| has_command(chat.launch(), "share")).collect();
+        for &one in &able {
             let peers = peers_of(one);
             let is_stranger = |other: &&Chat| other.pid() != one.pid() && !peers.contains(&peer_id(other));
-            if let Some(other) = self.chats.iter().rev().find(is_stranger) {
+            if let Some(other) = able.iter().copied().find(is_stranger) {
                 return (one, other);
             }
         }
@@ -134,10 +136,7 @@ fn members_of_a_private_room_and_of_a_team_find_each_other() {
 
 #[cfg(all(unix, feature = "full"))]
 mod other_build {
-    use distchat_tests::helpers::{
-        command::patient,
-        release::{has_command, other},
-    };
+    use distchat_tests::helpers::{command::patient, release::other};
 
     use super::*;
 
