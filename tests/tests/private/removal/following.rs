@@ -266,16 +266,22 @@ fn accept_names_the_removed_person_in_a_competing_room() {
     assert!(warning.is_some_and(|line| line.contains("eve")), "{switched:?}");
 }
 
-#[test]
-#[ignore = "slow"]
-fn dismissed_room_of_the_removed_is_neither_offered_nor_accepted_unseen() {
-    let machine = Machine::loopback();
-    let [ann, bob, eve] = members(&machine, ["ann", "bob", "eve"]);
+/// Ann removes Eve, and Bob follows. Then Eve invites him to a rival without Ann.
+fn with_rival_of_the_removed(machine: &Machine) -> [Chat; 3] {
+    let [ann, bob, eve] = members(machine, ["ann", "bob", "eve"]);
     ann.ask("/remove eve yes", "moved");
     wait_event(&bob, "invited");
     bob.ask("/accept", "joined");
     eve.ask("/remove ann yes", "moved");
     bob.wait_for("eve's invitation", PATIENCE, |event| is(event, "invited") && event["from"]["nick"] == "eve");
+    [ann, bob, eve]
+}
+
+#[test]
+#[ignore = "slow"]
+fn dismissed_room_of_the_removed_is_neither_offered_nor_accepted_unseen() {
+    let machine = Machine::loopback();
+    let [_ann, bob, _eve] = with_rival_of_the_removed(&machine);
     bob.ask("/dismiss", "dismissed");
 
     let created = attempt(bob.launch(), &["private", "chess"]);
@@ -338,12 +344,7 @@ fn rival_removals_are_told_and_end_in_one_room() {
 #[ignore = "slow"]
 fn room_of_the_removed_is_not_entered_by_habit_and_can_be_left_again() {
     let machine = Machine::loopback();
-    let [ann, bob, eve] = members(&machine, ["ann", "bob", "eve"]);
-    ann.ask("/remove eve yes", "moved");
-    wait_event(&bob, "invited");
-    bob.ask("/accept", "joined");
-    eve.ask("/remove ann yes", "moved");
-    bob.wait_for("eve's invitation", PATIENCE, |event| is(event, "invited") && event["from"]["nick"] == "eve");
+    let [ann, bob, eve] = with_rival_of_the_removed(&machine);
     let screen = sit(machine.chat("bob").room("p/team"), SIZE);
     screen.wait_text("eve made another new room without ann, with eve: /dismiss");
     enter(&screen, "/accept");
