@@ -90,11 +90,11 @@ fn passes(seed: u64) -> bool {
     let start = Instant::now();
     let steps = draw::story(seed);
     let Some(playing) = play(&steps) else { return true };
-    let Playing { verdict, attempts, refused, .. } = &playing;
+    let Playing { verdict, script, attempts, refused } = &playing;
     let summary = format!("{} of {attempts} acts refused, excuses {:?}", refused.len(), verdict.excuses);
     // A program that refuses everything would have nothing to lose.
     if refused.len() > attempts / 3 {
-        eprintln!("story {seed} fails: {summary}\n{refused:?}\n");
+        eprintln!("story {seed} fails: {summary}\n\n{script}\n");
         return false;
     }
     if verdict.findings.is_empty() {

@@ -73,6 +73,7 @@ impl Player {
         if is_done {
             self.model.apply(step);
         } else {
+            self.world.note_refusal();
             self.refused.push(step.clone());
         }
     }

@@ -24,6 +24,12 @@ impl Script {
         self.lines.push(line);
     }
 
+    pub(super) fn comment(&mut self, text: &str) {
+        for line in text.lines() {
+            self.line(format!("# {line}"));
+        }
+    }
+
     /// Returns words as a shell reads them.
     pub(super) fn quote(&self, words: &[&str]) -> String {
         let mut quoted = Vec::new();

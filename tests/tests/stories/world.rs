@@ -30,6 +30,14 @@ impl Outcome {
         self.code == Some(0)
     }
 
+    /// Line mode prints its errors as JSON, and commands print theirs on stderr.
+    fn complaints(&self) -> String {
+        let errors = self.objects.iter().filter(|object| object["event"] == "error");
+        let mut complaints: Vec<String> = errors.map(Value::to_string).collect();
+        complaints.push(self.stderr.clone());
+        complaints.join("\n")
+    }
+
     #[track_caller]
     pub(super) fn expect_success(self) -> Self {
         assert!(self.is_success(), "the last command exits with {:?}: {}", self.code, self.stderr);
@@ -63,6 +71,8 @@ pub(super) struct World {
     /// The computers that are not in the office.
     at_home: Vec<Computer>,
     day: u32,
+    /// The errors and warnings of the last command in the script.
+    last_complaints: String,
     pub(super) script: Script,
 }
 
@@ -75,7 +85,15 @@ impl World {
         let relay = net.relay(&[]);
         let mut script = Script::default();
         script.define("relay", &relay.address);
-        Some(Self { daemons: BTreeMap::new(), relay, net, at_home: Vec::new(), day: 0, script })
+        Some(Self {
+            daemons: BTreeMap::new(),
+            relay,
+            net,
+            at_home: Vec::new(),
+            day: 0,
+            last_complaints: String::new(),
+            script,
+        })
     }
 
     pub(super) fn relay_address(&self) -> String {
@@ -116,9 +134,16 @@ impl World {
     }
 
     /// Gives the command time to reach the relay on a busy machine.
-    fn run_patiently(&self, computer: Computer, words: &[&str], input: &str) -> Outcome {
+    fn run_patiently(&mut self, computer: Computer, words: &[&str], input: &str) -> Outcome {
         let seconds = if self.is_running(computer) { "2" } else { "5" };
-        self.ask(computer, &[&["--linger", seconds], words].concat(), input)
+        let outcome = self.ask(computer, &[&["--linger", seconds], words].concat(), input);
+        self.last_complaints = outcome.complaints();
+        outcome
+    }
+
+    /// Notes in the script why its last command has had no effect.
+    pub(super) fn note_refusal(&mut self) {
+        self.script.comment(&format!("refused: {}", self.last_complaints));
     }
 
     fn command_line(&self, computer: Computer, words: &[&str]) -> String {
