@@ -252,8 +252,16 @@ impl<'a> Look<'a> {
         let outcome = self.player.world.ask(self.computer, &["team", "members", "acme"], "").expect_success();
         let listed: BTreeSet<String> =
             items(outcome.field("members")).map(|member| string_of(&member["author"])).collect();
-        let current = self.player.keys.iter().filter(|(person, _)| self.player.model.is_member(**person));
-        let expected: BTreeSet<String> = current.map(|(_, key)| key.clone()).collect();
+        let mut expected = BTreeSet::new();
+        for (person, key) in &self.player.keys {
+            if self.player.model.is_member(*person) {
+                expected.insert(key.clone());
+            } else if listed.contains(key) {
+                self.report(Kind::NoEffect, Breach::StillListed(*person), &format!("still lists {}", person.name()));
+                // That is judged now, and needs no second finding below.
+                expected.insert(key.clone());
+            }
+        }
         if listed != expected {
             self.add_finding(Kind::NoEffect, None, &format!("lists the members {listed:?}, and not {expected:?}"));
         }

@@ -30,13 +30,15 @@ pub(super) enum Breach<'a> {
         since: Option<Time>,
     },
     OldTitle(&'a Title),
+    /// Somebody who is out of the team is listed as a member.
+    StillListed(Person),
 }
 
 impl Breach<'_> {
     pub(super) fn word(self) -> Option<Word> {
         match self {
             Self::Missing { post, .. } | Self::Leaked { post, .. } => post.word.or(post.replaces),
-            Self::OldTitle(_) => None,
+            Self::OldTitle(_) | Self::StillListed(_) => None,
         }
     }
 }
@@ -165,6 +167,12 @@ pub(super) const EXCUSES: &[Excuse] = &[
                 _ => false,
             }
         },
+    },
+    Excuse {
+        name: "lost-removal",
+        document: "SECURITY.md",
+        quote: "A removal is lost if the remover restores an older backup, and no member has fetched it before the relay deletes it.",
+        applies: |case| matches!(case.breach, Breach::StillListed(person) if case.model.may_have_lost_removal(person)),
     },
     Excuse {
         name: "former-colleague",

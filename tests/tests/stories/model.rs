@@ -51,6 +51,8 @@ pub(super) struct ComputerState {
 struct Departure {
     time: Time,
     day: u32,
+    /// The computer that has written it.
+    witness: Computer,
 }
 
 /// Somebody's time in a private room.
@@ -140,6 +142,26 @@ impl Model {
         let replaced_at = self.people[&person].key_replaced_at;
         let unheard = &self.computers[&computer].unheard;
         unheard.iter().any(|departure| Some(departure.time) == replaced_at)
+    }
+
+    /// Whether a person is out of the team, and this computer may not have heard of it while the relay had it.
+    pub(super) fn may_have_missed_departure(&self, computer: Computer, person: Person) -> bool {
+        self.missed_departure(computer, person).is_some()
+    }
+
+    fn missed_departure(&self, computer: Computer, person: Person) -> Option<&Departure> {
+        let left_at = self.people[&person].left_at.filter(|_| !self.is_member(person))?;
+        let departure = self.computers[&computer].unheard.iter().find(|departure| departure.time == left_at)?;
+        self.is_beyond_relay(departure.day).then_some(departure)
+    }
+
+    /// Whether no member may have a person's removal any more. The remover lacks it only after a restore.
+    pub(super) fn may_have_lost_removal(&self, person: Person) -> bool {
+        let has_missed_removal = |computer: &Computer| {
+            let departure = self.missed_departure(*computer, person);
+            departure.is_some_and(|departure| departure.witness.owner != person)
+        };
+        self.computers.keys().filter(|computer| self.is_in_use(**computer)).all(has_missed_removal)
     }
 
     pub(super) fn stay(&self, person: Person, room: RoomNumber) -> Option<&Stay> {
@@ -367,7 +389,7 @@ impl Model {
     }
 
     fn note_departure(&mut self, witness: Computer) {
-        let departure = Departure { time: self.now, day: self.day };
+        let departure = Departure { time: self.now, day: self.day, witness };
         for (computer, state) in &mut self.computers {
             if *computer != witness {
                 state.unheard.push(departure);

@@ -118,7 +118,7 @@ impl Player {
             }
             Act::Stop => self.world.stop(computer),
             Act::Kill => self.world.kill(computer),
-            Act::Admit(person) => self.admit(computer, *person),
+            Act::Admit(person) => return self.admit(computer, *person),
             Act::Remove(person) => {
                 let outcome = self.remove(computer, *person);
                 let is_key_unknown = outcome.stderr.contains("the team has no member");
@@ -242,8 +242,8 @@ impl Player {
         outcome.is_success()
     }
 
-    /// If no member is online, the request and its answer go through the relay.
-    fn admit(&mut self, admin: Computer, person: Person) {
+    /// If no member is online, the request and its answer go through the relay. Returns whether the invitation was used.
+    fn admit(&mut self, admin: Computer, person: Person) -> bool {
         let newcomer = person.desktop();
         if !self.world.is_running(admin) {
             self.world.run(admin, &["history", team::GENERAL, "--sync"]);
@@ -251,6 +251,11 @@ impl Player {
         let invitation = self.world.run(admin, &["team", "invite", "acme"]).expect_success().text("invitation");
         self.world.script.capture("invitation", "invitation", &invitation);
         let accepted = self.world.run(newcomer, &["--nick", person.name(), "accept", &invitation]);
+        let has_missed = |computer| self.model.may_have_missed_departure(computer, person);
+        let are_both_unaware = has_missed(admin) && has_missed(newcomer);
+        if are_both_unaware && accepted.stderr.contains("this invitation was not used") {
+            return false;
+        }
         let mut is_outdated = accepted.stderr.contains("from before you left");
         if !accepted.is_success() && !is_outdated {
             eventually("the newcomer has an answer", || {
@@ -265,6 +270,7 @@ impl Player {
             return self.admit(admin, person);
         }
         self.read_key(person);
+        true
     }
 
     fn remove(&mut self, admin: Computer, person: Person) -> Outcome {
@@ -283,7 +289,8 @@ impl Player {
         }
         self.world.run(desktop, &["retire", "--yes"]).expect_success();
         if !can_replace {
-            return self.admit(admin, person);
+            assert!(self.admit(admin, person), "the new key has not used its invitation");
+            return;
         }
         self.read_key(person);
         let key = self.keys[&person].clone();
