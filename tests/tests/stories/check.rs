@@ -6,10 +6,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use distchat_tests::{
-    PATIENCE,
-    helpers::{command::string_of, team::GENERAL},
-};
+use distchat_tests::{PATIENCE, helpers::team::GENERAL};
 
 use super::{
     agreement::{Comparison, Delivered},
@@ -17,7 +14,7 @@ use super::{
     model::{Duty, Post},
     player::Player,
     step::{Act, Computer, Place, Room, Step, Word},
-    view::{View, items},
+    view::View,
 };
 
 /// How long a computer that is alone has to take in the mail that it has fetched.
@@ -249,15 +246,15 @@ impl<'a> Look<'a> {
     }
 
     fn members(&mut self) {
-        let outcome = self.player.world.ask(self.computer, &["team", "members", "acme"], "").expect_success();
-        let listed: BTreeSet<String> =
-            items(outcome.field("members")).map(|member| string_of(&member["author"])).collect();
+        let listed = self.player.listed_members(self.computer);
         let mut expected = BTreeSet::new();
         for (person, key) in &self.player.keys {
             if self.player.model.is_member(*person) {
                 expected.insert(key.clone());
             } else if listed.contains(key) {
-                self.report(Kind::NoEffect, Breach::StillListed(*person), &format!("still lists {}", person.name()));
+                let breach =
+                    Breach::StillListed { person: *person, is_within_reach: self.is_removal_within_reach(key) };
+                self.report(Kind::NoEffect, breach, &format!("still lists {}", person.name()));
                 // That is judged now, and needs no second finding below.
                 expected.insert(key.clone());
             }
@@ -265,6 +262,13 @@ impl<'a> Look<'a> {
         if listed != expected {
             self.add_finding(Kind::NoEffect, None, &format!("lists the members {listed:?}, and not {expected:?}"));
         }
+    }
+
+    /// Whether a member's computer is online that no longer lists this key.
+    fn is_removal_within_reach(&self, key: &str) -> bool {
+        let model = &self.player.model;
+        let mut in_use = model.computers.keys().filter(|computer| model.is_in_use(**computer));
+        self.meeting == Meeting::Together && in_use.any(|computer| !self.player.listed_members(*computer).contains(key))
     }
 
     fn titles(&mut self) {

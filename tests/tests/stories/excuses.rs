@@ -31,14 +31,18 @@ pub(super) enum Breach<'a> {
     },
     OldTitle(&'a Title),
     /// Somebody who is out of the team is listed as a member.
-    StillListed(Person),
+    StillListed {
+        person: Person,
+        /// Whether another computer that is online knows that they are out.
+        is_within_reach: bool,
+    },
 }
 
 impl Breach<'_> {
     pub(super) fn word(self) -> Option<Word> {
         match self {
             Self::Missing { post, .. } | Self::Leaked { post, .. } => post.word.or(post.replaces),
-            Self::OldTitle(_) | Self::StillListed(_) => None,
+            Self::OldTitle(_) | Self::StillListed { .. } => None,
         }
     }
 }
@@ -171,8 +175,11 @@ pub(super) const EXCUSES: &[Excuse] = &[
     Excuse {
         name: "lost-removal",
         document: "SECURITY.md",
-        quote: "A removal is lost if the remover restores an older backup, and no member has fetched it before the relay deletes it.",
-        applies: |case| matches!(case.breach, Breach::StillListed(person) if case.model.may_have_lost_removal(person)),
+        quote: "A removal is lost if no member has it any more when the relay deletes it, as after the remover has restored an older backup.",
+        applies: |case| {
+            let Breach::StillListed { person, is_within_reach } = case.breach else { return false };
+            !is_within_reach && case.model.may_have_lost_removal(person)
+        },
     },
     Excuse {
         name: "former-colleague",

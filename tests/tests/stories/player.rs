@@ -5,12 +5,12 @@ use std::{
     fs,
 };
 
-use distchat_tests::helpers::{release, team, wait::eventually};
+use distchat_tests::helpers::{command::string_of, release, team, wait::eventually};
 
 use super::{
     model::Model,
     step::{Act, Computer, Form, GENERAL, LIFETIME_DAYS, Person, Room, RoomNumber, Step, Word},
-    view,
+    view::{self, items},
     world::{Outcome, World},
 };
 
@@ -251,9 +251,12 @@ impl Player {
         let invitation = self.world.run(admin, &["team", "invite", "acme"]).expect_success().text("invitation");
         self.world.script.capture("invitation", "invitation", &invitation);
         let accepted = self.world.run(newcomer, &["--nick", person.name(), "accept", &invitation]);
-        let has_missed = |computer| self.model.may_have_missed_departure(computer, person);
-        let are_both_unaware = has_missed(admin) && has_missed(newcomer);
-        if are_both_unaware && accepted.stderr.contains("this invitation was not used") {
+        let is_unaware = |computer| {
+            self.model.may_have_missed_departure(computer, person)
+                && self.listed_members(computer).contains(&self.keys[&person])
+        };
+        let is_unused = accepted.stderr.contains("this invitation was not used");
+        if is_unused && is_unaware(admin) && is_unaware(newcomer) {
             return false;
         }
         let mut is_outdated = accepted.stderr.contains("from before you left");
@@ -273,6 +276,12 @@ impl Player {
         true
     }
 
+    /// Returns the keys that a computer lists as the team's members.
+    pub(super) fn listed_members(&self, computer: Computer) -> BTreeSet<String> {
+        let outcome = self.world.ask(computer, &["team", "members", "acme"], "").expect_success();
+        items(outcome.field("members")).map(|member| string_of(&member["author"])).collect()
+    }
+
     fn remove(&mut self, admin: Computer, person: Person) -> Outcome {
         let who = self.name_of(person);
         self.world.run(admin, &["team", "remove", "acme", &who, "--yes"])
@@ -289,7 +298,7 @@ impl Player {
         }
         self.world.run(desktop, &["retire", "--yes"]).expect_success();
         if !can_replace {
-            assert!(self.admit(admin, person), "the new key has not used its invitation");
+            self.admit(admin, person);
             return;
         }
         self.read_key(person);

@@ -80,12 +80,18 @@ impl Restore {
         let is_for_person = !context.args.json && Wording::of_stdout() == Wording::Plain;
         let warning = advice(context, &backup.time, is_for_person);
         reports.push(Report::Damaged { problems });
+        let has_team = rooms.iter().any(|room| matches!(room, Report::Judged(judged) if judged.room.team().is_some()));
         let is_intact = |room: &Report| matches!(room, Report::Judged(judged) if judged.problems.is_empty());
         // A person is told only of the damaged rooms.
         reports.extend(rooms.into_iter().filter(|room| !is_for_person || !is_intact(room)));
         if let Some(hooks) = distchat_client::rpc::hooks::names_in(&directory).await {
             let notice = format!("the backup's webhooks work again, also those that you have removed since: {hooks}");
             reports.push(Report::Notice(notice));
+        }
+        if has_team {
+            let notice =
+                "if you have removed somebody from a team since the backup, check later that they are still out";
+            reports.push(Report::Notice(notice.to_owned()));
         }
         reports.push(Report::Restored { backup, author, directory });
         reports.push(Report::Notice(warning));
