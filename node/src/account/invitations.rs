@@ -6,7 +6,7 @@
 use distchat_crdt::{AuthorId, Key, Topic, private, relay::RelayAddress};
 
 use super::{
-    Account, Step,
+    Account, Step, moves,
     names::{Mark, SecretName},
     observed::{Invite, Observed, ObservedMessage},
     rooms::{Membership, RoomEntry, Rooms},
@@ -171,12 +171,15 @@ impl<'a> Pending<'a> {
 
     pub(crate) fn describe(&self, account: &Account, observed: &Observed) -> Invitation {
         let replaced = self.relation.and_then(Relation::replaced).and_then(|room| account.rooms.get(room));
+        let rival = moves::offered_by(account, observed, self).filter(|moved| moved.is_rival);
         Invitation {
             key: self.key,
             via: self.conversation.alias.name(),
             from: observed.people.person(self.from),
             label: self.content.room.expose().label().to_owned(),
             replaces: replaced.map(|entry| entry.alias.name()),
+            is_rival: rival.is_some(),
+            kept: rival.map(|moved| moved.kept).unwrap_or_default(),
             invited: observed.people.persons(&self.content.invited),
             lifetime: self.content.room.expose().lifetime(),
             relay: self.relay.as_ref().map(RelayAddress::place),

@@ -57,6 +57,27 @@ pub(super) fn of(
     pending: &[Pending<'_>],
     room: &RoomEntry,
 ) -> Vec<(Mark, Move)> {
+    let mut moves = with_dismissed(account, observed, pending, room);
+    moves.retain(|(successor, _)| !room.dismissed.contains(successor));
+    moves
+}
+
+/// Returns the move that an invitation offers. Dismissing a move hides it, but its invitation can still be accepted.
+pub(super) fn offered_by(account: &Account, observed: &Observed, invitation: &Pending<'_>) -> Option<Move> {
+    let replaced = invitation.relation.and_then(Relation::replaced)?;
+    let room = account.rooms.get(replaced)?;
+    let moves = with_dismissed(account, observed, std::slice::from_ref(invitation), room);
+    let (_, offered) = moves.into_iter().find(|(successor, _)| *successor == invitation.content.room.mark)?;
+    Some(offered)
+}
+
+/// Returns the moves of one room that were not followed, the oldest first.
+fn with_dismissed(
+    account: &Account,
+    observed: &Observed,
+    pending: &[Pending<'_>],
+    room: &RoomEntry,
+) -> Vec<(Mark, Move)> {
     let earlier_moves: Vec<_> =
         account.rooms.predecessors(&room.name).flat_map(|predecessor| observed.moves_in(predecessor.topic())).collect();
     let is_for_room =
@@ -70,7 +91,7 @@ pub(super) fn of(
         .min_by_key(|moved| moved.key);
 
     let mut moves = Vec::new();
-    for claim in open_claims(account, observed, room, &earlier_moves, &pending) {
+    for claim in unfollowed_claims(account, observed, room, &earlier_moves, &pending) {
         let successor = claim.moved.successor;
         let invitation = pending.iter().copied().find(|invitation| invitation.content.room.mark == successor);
         moves.push((successor, describe(&claim, observed, room, invitation, followed)));
@@ -79,7 +100,7 @@ pub(super) fn of(
 }
 
 /// `earlier_moves` are the moves in the room's predecessors, and `pending` the invitations that would replace the room.
-fn open_claims(
+fn unfollowed_claims(
     account: &Account,
     observed: &Observed,
     room: &RoomEntry,
@@ -102,7 +123,6 @@ fn open_claims(
             claims.push(claim);
         }
     }
-    claims.retain(|claim| !room.dismissed.contains(&claim.moved.successor));
     claims.sort_by_key(|claim| claim.key);
     claims
 }

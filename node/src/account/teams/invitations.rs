@@ -195,6 +195,8 @@ pub(crate) fn describe_pending(account: &Account, observed: &Observed) -> Vec<pr
             from: observed.people.person(invitation.author),
             label: invitation.content.label.clone(),
             replaces: None,
+            is_rival: false,
+            kept: Vec::new(),
             invited: Vec::new(),
             lifetime: None,
             relay: invitation.content.relay.as_ref().map(RelayAddress::place),

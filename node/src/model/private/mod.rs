@@ -72,6 +72,12 @@ pub struct Invitation {
     pub label: String,
     /// The private room that the new one replaces.
     pub replaces: Option<RoomName>,
+    /// Whether the new room is a [rival](Move::is_rival) of the one that it replaces. Dismissing does not change that.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_rival: bool,
+    /// Whom this rival keeps as members, although they were removed in the move to the room that it replaces.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub kept: Vec<Person>,
     /// Who is invited, as the sender says.
     pub invited: Vec<Person>,
     /// For how long the room keeps a line, if it forgets.

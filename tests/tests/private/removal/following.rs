@@ -250,7 +250,7 @@ fn accept_names_the_removed_person_in_a_competing_room() {
     let [ann, bob, eve] = members(&machine, ["ann", "bob", "eve"]);
     ann.ask("/remove eve yes", "moved");
     eve.ask("/remove ann yes", "moved");
-    ask_until(&bob, "/contacts", "contacts", |answer| answer["invitations"].as_array().unwrap().len() == 2);
+    wait_invitations(&bob, 2);
 
     let listed = attempt(bob.launch(), &["contacts"]);
     assert!(listed.stderr.iter().any(|line| line.contains("ann") && line.contains("removed eve")), "{listed:?}");
@@ -262,8 +262,7 @@ fn accept_names_the_removed_person_in_a_competing_room() {
     assert!(!said.contains("can read the new p/team"), "{followed:?}");
 
     let switched = attempt(bob.launch(), &["accept", "eve"]);
-    let warning = switched.stderr.iter().find(|line| line.contains("can read the new p/team"));
-    assert!(warning.is_some_and(|line| line.contains("eve")), "{switched:?}");
+    assert_warns_of_eve(&switched.stderr);
 }
 
 /// Ann removes Eve, and Bob follows. Then Eve invites him to a rival without Ann.
@@ -288,6 +287,55 @@ fn dismissed_room_of_the_removed_is_neither_offered_nor_accepted_unseen() {
     assert_eq!(created.code, Some(0), "{created:?}");
     assert!(!created.stderr.concat().contains("still waiting"), "{created:?}");
     assert_refused(bob.launch(), &["accept", "--all"], "no invitation can be accepted unseen");
+
+    let switched = attempt(bob.launch(), &["accept", "p/team"]);
+    assert_warns_of_eve(&switched.stderr);
+}
+
+#[test]
+#[ignore = "slow"]
+fn second_invitation_to_the_room_of_the_removed_is_treated_like_the_first() {
+    let machine = Machine::loopback();
+    let [ann, bob, cyd, eve] = members(&machine, ["ann", "bob", "cyd", "eve"]);
+    ann.ask("/remove eve yes", "moved");
+    wait_event(&bob, "invited");
+    bob.ask("/accept", "joined");
+    eve.ask("/remove ann yes", "moved");
+    wait_invitations(&bob, 1);
+    wait_invitations(&cyd, 2);
+    run(cyd.launch(), &["accept", "eve"]);
+    run(cyd.launch(), &["invite", "p/team", &author(bob.launch())]);
+    wait_invitations(&bob, 2);
+
+    assert_refused(bob.launch(), &["accept", "--all"], "no invitation can be accepted unseen");
+    let switched = attempt(bob.launch(), &["accept", "cyd"]);
+    assert_warns_of_eve(&switched.stderr);
+}
+
+#[test]
+#[ignore = "slow"]
+fn accept_follows_dismissed_removals_into_the_newest_room() {
+    for which in ["p/team", "--all"] {
+        let machine = Machine::loopback();
+        let [ann, bob, _dan, _eve] = members(&machine, ["ann", "bob", "dan", "eve"]);
+        ann.ask("/remove eve yes", "moved");
+        ann.ask("/remove dan yes", "moved");
+        wait_invitations(&bob, 2);
+        bob.ask("/dismiss", "dismissed");
+
+        run(bob.launch(), &["accept", which]);
+        assert_eq!(invitation(bob.launch()), invitation(ann.launch()), "accept {which}");
+    }
+}
+
+fn wait_invitations(chat: &Chat, count: usize) {
+    ask_until(chat, "/contacts", "contacts", |answer| answer["invitations"].as_array().unwrap().len() == count);
+}
+
+#[track_caller]
+fn assert_warns_of_eve(stderr: &[String]) {
+    let warning = stderr.iter().find(|line| line.contains("can read the new p/team"));
+    assert!(warning.is_some_and(|line| line.contains("eve")), "{stderr:?}");
 }
 
 #[test]

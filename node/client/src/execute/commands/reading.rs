@@ -76,7 +76,8 @@ fn why_absent(node: &Client, room: &RoomName) -> Option<String> {
     if !node.is_attached() {
         return Some("distchat was not running".to_owned());
     }
-    // A node opens a conversation whenever it has news. Open rooms are not listed under their secret names.
+    // A node opens a conversation whenever it has news, so a closed one lacks nothing.
+    // It lists a private room only by its alias, so one that is named by its secret would always seem closed.
     let is_listed_if_open = room.is_public() || (room.is_alias() && !room.is_conversation());
     let is_closed = is_listed_if_open && node.room(room).is_none();
     is_closed.then(|| format!("{room} was not open in the running distchat"))

@@ -54,11 +54,8 @@ async fn accept(
 }
 
 async fn join(node: &Client, invitation: &Invitation) -> Result<Accepted, Problem> {
-    // A move is no longer listed once the user has followed it. An older node lists none.
-    let moves = node.moves().await.unwrap_or_default();
-    let followed = moves.iter().find(|moved| moved.invitation == Some(invitation.key));
-    let warning = followed.and_then(report::kept_in_successor);
     let room = node.accept_invitation(invitation.key).await?;
+    let warning = report::kept_in_successor(&invitation.kept, &room);
     Ok(Accepted { reports: vec![PrivateReport::Joined(room)], warning })
 }
 
@@ -153,8 +150,8 @@ pub(crate) async fn named_sender(node: &Client, which: &Secret<String>) -> Optio
     sender(node, who).await.ok()
 }
 
-/// Accepts invitations, the oldest first. Skips those of strangers and of unconfirmed new keys, those between which the user has
-/// to choose, and those to a room that the user has chosen not to follow into.
+/// Accepts invitations, the oldest first. Skips those of strangers and of unconfirmed new keys, and those between which the user has
+/// to choose.
 async fn accept_undisputed(node: &Client, is_meant: impl Fn(&Invitation) -> bool) -> Result<Vec<RoomName>, Problem> {
     let contacts = node.contacts().await?;
     let mut meant = node.invitations().await?;
@@ -174,7 +171,7 @@ async fn accept_undisputed(node: &Client, is_meant: impl Fn(&Invitation) -> bool
             node.retirements().await?.iter().any(|retirement| retirement.offered.contains(&invitation.from.author));
         // A fellow member who moves a room need not be a contact. But a new key may be a thief's.
         let is_trusted = is_known || (invitation.replaces.is_some() && !is_new_key);
-        if is_trusted && !is_disputed(invitation, &moves) && !is_dismissed(invitation, &moves) {
+        if is_trusted && !is_disputed(invitation, &moves) {
             match node.accept_invitation(key).await {
                 Ok(room) if joined.contains(&room) => {}
                 Ok(room) => joined.push(room),
@@ -190,23 +187,19 @@ async fn accept_undisputed(node: &Client, is_meant: impl Fn(&Invitation) -> bool
 
 /// Whether the user has to choose between this invitation to a successor and another room.
 fn is_disputed(invitation: &Invitation, moves: &[Move]) -> bool {
+    if invitation.is_rival {
+        return true;
+    }
     let mut of_same_room = moves.iter().filter(|moved| Some(&moved.room) == invitation.replaces.as_ref());
     of_same_room.any(|moved| {
         let is_this_move = moved.invitation == Some(invitation.key);
         if is_this_move {
-            // A rival competes with the successor that the user is in already.
+            // A node of an older release marks a rival only here.
             return moved.is_rival;
         }
         // Somebody else has continued the user's room without the sender.
         !moved.is_rival && moved.left_out.contains(&invitation.from)
     })
-}
-
-/// Whether this invitation is to a successor, but none of the open `moves` offers it: the user has chosen to stay.
-pub(super) fn is_dismissed(invitation: &Invitation, moves: &[Move]) -> bool {
-    let is_to_successor = invitation.replaces.as_ref().is_some_and(|room| RoomKind::of(room) == RoomKind::Private);
-    let is_offered = moves.iter().any(|moved| moved.invitation == Some(invitation.key));
-    is_to_successor && !is_offered
 }
 
 /// Declines what `which` selects, which must be from one person, and for one label.

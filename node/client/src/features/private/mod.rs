@@ -17,7 +17,7 @@ pub mod secret;
 mod team_digits;
 pub mod via;
 
-use distchat_node::{AuthorId, Contact, Invitation, Lifetime, RoomName, Secret, Standing, Trust};
+use distchat_node::{AuthorId, Contact, Invitation, Lifetime, Move, RoomName, Secret, Standing, Trust};
 
 use self::invitees::{Invitee, Invitees};
 use self::moving::Moving;
@@ -186,7 +186,7 @@ async fn reminders(node: &Client, hints: Hints) -> Vec<String> {
     let mut moves = Vec::new();
     // A node of an older release lists no moves.
     if let Ok(open) = node.moves().await {
-        waiting.retain(|invitation| !invitations::is_dismissed(invitation, &open));
+        waiting.retain(|invitation| is_on_offer(invitation, &open));
         moves = open;
     }
     let Some(newest) = waiting.pop() else { return Vec::new() };
@@ -198,6 +198,12 @@ async fn reminders(node: &Client, hints: Hints) -> Vec<String> {
     }
     let (_rows, notice) = PrivateReport::Invited(newest.into()).text(hints);
     notice.into_iter().collect()
+}
+
+/// Of the invitations to a successor, the open `moves` offer only the first, and none once the user has dismissed it.
+fn is_on_offer(invitation: &Invitation, moves: &[Move]) -> bool {
+    let is_to_successor = invitation.replaces.as_ref().is_some_and(|room| RoomKind::of(room) == RoomKind::Private);
+    !is_to_successor || moves.iter().any(|moved| moved.invitation == Some(invitation.key))
 }
 
 /// Whether an invitation is to a successor, or is recent.

@@ -502,16 +502,17 @@ pub fn moved_on(moved: &Move) -> String {
 /// be read in any room.
 pub(crate) fn offered_move(moved: &Move, hints: Hints) -> Option<String> {
     let id = moved.invitation?.id.short();
-    Some(format!("{}; `{}accept {id}` joins the new room", moved_on(moved), hints.prefix()))
+    let effect = if moved.is_rival { "would switch you to their room" } else { "joins the new room" };
+    Some(format!("{}; `{}accept {id}` {effect}", moved_on(moved), hints.prefix()))
 }
 
-/// Warns somebody who has followed this move of the removed people who are in the new room.
-pub(super) fn kept_in_successor(moved: &Move) -> Option<String> {
-    if moved.kept.is_empty() {
+/// Warns somebody who has joined this rival room of the removed people whom it has `kept`.
+pub(super) fn kept_in_successor(kept: &[Person], room: &RoomName) -> Option<String> {
+    if kept.is_empty() {
         return None;
     }
-    let kept = list(moved.kept.iter().map(person));
-    Some(format!("{kept} had been removed from your previous room, but can read the new {}", moved.room))
+    let names = list(kept.iter().map(person));
+    Some(format!("{names} had been removed from your previous room, but can read the new {room}"))
 }
 
 fn lifetime_clause(lifetime: Option<Lifetime>, wording: Wording) -> String {
