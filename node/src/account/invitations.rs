@@ -6,7 +6,7 @@
 use distchat_crdt::{AuthorId, Key, Topic, private, relay::RelayAddress};
 
 use super::{
-    Account, Step, moves,
+    Account, Step,
     names::{Mark, SecretName},
     observed::{Invite, Observed, ObservedMessage},
     rooms::{Membership, RoomEntry, Rooms},
@@ -16,7 +16,7 @@ use super::{
     },
 };
 use crate::model::{
-    private::{Invitation, PrivateError, Standing},
+    private::{Invitation, Move, PrivateError, Standing},
     team::TeamError,
 };
 
@@ -169,9 +169,10 @@ impl<'a> Pending<'a> {
         Some(Self { key, from, conversation, content, replaces, relation, relay, obstacle: None })
     }
 
-    pub(crate) fn describe(&self, account: &Account, observed: &Observed) -> Invitation {
+    /// `rivals` are those of [`super::moves::rivals`].
+    pub(crate) fn describe(&self, account: &Account, observed: &Observed, rivals: &[(Mark, Move)]) -> Invitation {
         let replaced = self.relation.and_then(Relation::replaced).and_then(|room| account.rooms.get(room));
-        let rival = moves::offered_by(account, observed, self).filter(|moved| moved.is_rival);
+        let rival = rivals.iter().find(|(mark, _)| *mark == self.content.room.mark);
         Invitation {
             key: self.key,
             via: self.conversation.alias.name(),
@@ -179,7 +180,7 @@ impl<'a> Pending<'a> {
             label: self.content.room.expose().label().to_owned(),
             replaces: replaced.map(|entry| entry.alias.name()),
             is_rival: rival.is_some(),
-            kept: rival.map(|moved| moved.kept).unwrap_or_default(),
+            kept: rival.map(|(_, moved)| moved.kept.clone()).unwrap_or_default(),
             invited: observed.people.persons(&self.content.invited),
             lifetime: self.content.room.expose().lifetime(),
             relay: self.relay.as_ref().map(RelayAddress::place),

@@ -62,13 +62,21 @@ pub(super) fn of(
     moves
 }
 
-/// Returns the move that an invitation offers. Dismissing a move hides it, but its invitation can still be accepted.
-pub(super) fn offered_by(account: &Account, observed: &Observed, invitation: &Pending<'_>) -> Option<Move> {
-    let replaced = invitation.relation.and_then(Relation::replaced)?;
-    let room = account.rooms.get(replaced)?;
-    let moves = with_dismissed(account, observed, std::slice::from_ref(invitation), room);
-    let (_, offered) = moves.into_iter().find(|(successor, _)| *successor == invitation.content.room.mark)?;
-    Some(offered)
+/// Returns the rivals of the rooms that `pending` would replace, with their marks. Dismissed ones are among them,
+/// because their invitations can still be accepted.
+pub(crate) fn rivals(account: &Account, observed: &Observed, pending: &[Pending<'_>]) -> Vec<(Mark, Move)> {
+    let mut all = Vec::new();
+    for room in account.rooms.current() {
+        if pending.iter().any(|invitation| would_replace(invitation, room)) {
+            all.extend(with_dismissed(account, observed, pending, room));
+        }
+    }
+    all.retain(|(_, moved)| moved.is_rival);
+    all
+}
+
+fn would_replace(invitation: &Pending<'_>, room: &RoomEntry) -> bool {
+    invitation.relation.and_then(Relation::replaced) == Some(room.topic())
 }
 
 /// Returns the moves of one room that were not followed, the oldest first.
@@ -80,9 +88,7 @@ fn with_dismissed(
 ) -> Vec<(Mark, Move)> {
     let earlier_moves: Vec<_> =
         account.rooms.predecessors(&room.name).flat_map(|predecessor| observed.moves_in(predecessor.topic())).collect();
-    let is_for_room =
-        |invitation: &&Pending<'_>| invitation.relation.and_then(Relation::replaced) == Some(room.topic());
-    let pending: Vec<_> = pending.iter().filter(is_for_room).collect();
+    let pending: Vec<_> = pending.iter().filter(|invitation| would_replace(invitation, room)).collect();
     // The move by which the user has come to this room.
     let followed = earlier_moves
         .iter()

@@ -298,7 +298,7 @@ impl Player {
         }
         self.world.run(desktop, &["retire", "--yes"]).expect_success();
         if !can_replace {
-            self.admit(admin, person);
+            assert!(self.admit(admin, person), "the new key has not used its invitation");
             return;
         }
         self.read_key(person);

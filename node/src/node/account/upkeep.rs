@@ -48,8 +48,10 @@ fn waiting(account: &Account, observed: &Observed) -> Vec<(Reported, Update)> {
     for (mark, moved) in moves::open(account, observed) {
         all.push((Reported::Move(mark), Update::Moved(moved.into())));
     }
-    for pending in invitations::pending(account, observed) {
-        let invitation = pending.describe(account, observed);
+    let all_pending = invitations::pending(account, observed);
+    let rivals = moves::rivals(account, observed, &all_pending);
+    for pending in all_pending {
+        let invitation = pending.describe(account, observed, &rivals);
         all.push((Reported::Invitation(pending.key, pending.relay.clone()), Update::Invited(invitation.into())));
     }
     for invitation in teams::invitations::describe_pending(account, observed) {

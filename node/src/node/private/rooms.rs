@@ -9,7 +9,7 @@ use distchat_crdt::{
 
 use crate::{
     account::{
-        AccountInput, invitations, members,
+        AccountInput, invitations, members, moves,
         names::{Label, SecretName},
         successors, teams,
     },
@@ -226,9 +226,9 @@ impl Node {
         let observed = self.inner.observer.relevant().await?;
         let account = self.inner.account.read();
         let mut all = teams::invitations::describe_pending(&account, &observed);
-        all.extend(
-            invitations::pending(&account, &observed).iter().map(|pending| pending.describe(&account, &observed)),
-        );
+        let pending = invitations::pending(&account, &observed);
+        let rivals = moves::rivals(&account, &observed, &pending);
+        all.extend(pending.iter().map(|invitation| invitation.describe(&account, &observed, &rivals)));
         all.sort_by_key(|invitation| invitation.key);
         Ok(all)
     }

@@ -295,21 +295,26 @@ fn dismissed_room_of_the_removed_is_neither_offered_nor_accepted_unseen() {
 #[test]
 #[ignore = "slow"]
 fn second_invitation_to_the_room_of_the_removed_is_treated_like_the_first() {
-    let machine = Machine::loopback();
-    let [ann, bob, cyd, eve] = members(&machine, ["ann", "bob", "cyd", "eve"]);
-    ann.ask("/remove eve yes", "moved");
-    wait_event(&bob, "invited");
-    bob.ask("/accept", "joined");
-    eve.ask("/remove ann yes", "moved");
-    wait_invitations(&bob, 1);
-    wait_invitations(&cyd, 2);
-    run(cyd.launch(), &["accept", "eve"]);
-    run(cyd.launch(), &["invite", "p/team", &author(bob.launch())]);
-    wait_invitations(&bob, 2);
+    // After two moves, the name of eve's room passes for that of a successor of bob's.
+    for moves_of_eve in 1..=2 {
+        let machine = Machine::loopback();
+        let [ann, bob, cyd, eve] = members(&machine, ["ann", "bob", "cyd", "eve"]);
+        ann.ask("/remove eve yes", "moved");
+        wait_event(&bob, "invited");
+        bob.ask("/accept", "joined");
+        eve.ask("/remove ann yes", "moved");
+        if moves_of_eve == 2 {
+            run(eve.launch(), &["move", "p/team", "team", "--yes"]);
+        }
+        wait_invitations(&bob, moves_of_eve);
+        run(cyd.launch(), &["accept", &invitation(eve.launch())]);
+        run(cyd.launch(), &["invite", "p/team", &author(bob.launch())]);
+        wait_invitations(&bob, moves_of_eve + 1);
 
-    assert_refused(bob.launch(), &["accept", "--all"], "no invitation can be accepted unseen");
-    let switched = attempt(bob.launch(), &["accept", "cyd"]);
-    assert_warns_of_eve(&switched.stderr);
+        assert_refused(bob.launch(), &["accept", "--all"], "no invitation can be accepted unseen");
+        let switched = attempt(bob.launch(), &["accept", "cyd"]);
+        assert_warns_of_eve(&switched.stderr);
+    }
 }
 
 #[test]

@@ -200,7 +200,7 @@ async fn reminders(node: &Client, hints: Hints) -> Vec<String> {
     notice.into_iter().collect()
 }
 
-/// Of the invitations to a successor, the open `moves` offer only the first, and none once the user has dismissed it.
+/// The open `moves` offer only the first invitation to each successor, and none to one that the user has dismissed.
 fn is_on_offer(invitation: &Invitation, moves: &[Move]) -> bool {
     let is_to_successor = invitation.replaces.as_ref().is_some_and(|room| RoomKind::of(room) == RoomKind::Private);
     !is_to_successor || moves.iter().any(|moved| moved.invitation == Some(invitation.key))
