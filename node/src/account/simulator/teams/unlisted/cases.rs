@@ -73,7 +73,7 @@ fn obstacles(profile: &SimProfile) -> Vec<String> {
     let pending = invitations::pending(profile.account(), &profile.observed);
     pending
         .iter()
-        .map(|invitation| invitation.describe(profile.account(), &profile.observed).obstacle.unwrap())
+        .map(|invitation| invitation.describe(profile.account(), &profile.observed, &[]).obstacle.unwrap())
         .collect()
 }
 
