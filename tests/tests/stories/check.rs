@@ -191,7 +191,8 @@ impl<'a> Look<'a> {
         }
         let is_within_reach = post.word.is_some_and(|word| self.within_reach.contains(&word));
         let first = self.first_in_room(post);
-        let breach = Breach::Missing { post, first, has_room: self.has_room(post), is_within_reach };
+        let has_room = self.has_room(post);
+        let breach = Breach::Missing { post, first, has_room, has_original: is_unchanged, is_within_reach };
         let kind = if is_unchanged { Kind::NoEffect } else { Kind::Missing };
         self.report(kind, breach, &format!("lacks {post:?}"));
     }

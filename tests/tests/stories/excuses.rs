@@ -21,6 +21,8 @@ pub(super) enum Breach<'a> {
         /// The first post in its room. The same people can have several group messages.
         first: &'a Post,
         has_room: bool,
+        /// Whether the post changes a message that the reader shows.
+        has_original: bool,
         /// Whether another computer that is online shows it.
         is_within_reach: bool,
     },
@@ -160,10 +162,13 @@ pub(super) const EXCUSES: &[Excuse] = &[
         applies: |case| {
             let model = case.model;
             match case.breach {
-                Breach::Missing { post, is_within_reach: false, .. } => {
+                Breach::Missing { post, has_original, is_within_reach: false, .. } => {
                     let has_left_room = !model.is_reader(post.writer.owner, &post.room);
                     let is_writer_gone = has_left_room || model.has_changed_since(post.writer, post.time);
-                    is_writer_gone && (post.may_be_unsent || model.is_beyond_relay(post.day))
+                    let is_out_of_reach = |post: &Post| post.may_be_unsent || model.is_beyond_relay(post.day);
+                    // An edit is shown only with its message.
+                    let is_original_lost = !has_original && is_out_of_reach(model.original_of(post));
+                    is_writer_gone && (is_out_of_reach(post) || is_original_lost)
                 }
                 Breach::OldTitle(title) => {
                     model.has_changed_since(title.writer, title.time) && model.is_beyond_relay(title.day)
