@@ -24,7 +24,7 @@ pub struct Browser {
 /// Returns Chromium's path, or why no browser can be driven.
 pub(crate) fn available() -> Result<PathBuf, String> {
     if !workspace().join("tests/web/node_modules/playwright-core").is_dir() {
-        return Err("needs Node.js, and `npm ci` in tests/web".to_owned());
+        return Err("needs Node.js 26, and `npm ci` in tests/web".to_owned());
     }
     let folders = std::env::var_os("PATH").unwrap_or_default();
     let mut paths = std::env::split_paths(&folders)

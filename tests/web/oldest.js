@@ -1,11 +1,18 @@
 // Checks the page's scripts and style sheets against the oldest browsers that the guide names, with MDN's compatibility data.
 
-import { readFileSync } from "node:fs";
+import { globSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { relative } from "node:path";
 
 import { parse, walk } from "css-tree";
-import ts from "typescript";
+import {
+  NodeFlags,
+  isIdentifier,
+  isRegularExpressionLiteral,
+  isStringLiteralLikeNode,
+  isTemplateExpression,
+} from "typescript/ast";
+import { API } from "typescript/sync";
 
 const data = createRequire(import.meta.url)("@mdn/browser-compat-data");
 const OLDEST = { safari: 15.4, safari_ios: 15.4, chrome: 111, chrome_android: 111, firefox: 115 };
@@ -40,18 +47,20 @@ function find(feature, name) {
 }
 
 function checkScripts() {
-  const config = ts.readConfigFile(`${import.meta.dirname}/tsconfig.json`, ts.sys.readFile).config;
-  const { fileNames, options } = ts.parseJsonConfigFileContent(config, ts.sys, import.meta.dirname);
-  const program = ts.createProgram(fileNames, options);
-  const checker = program.getTypeChecker();
+  using compiler = new API();
+  const { fileNames, options } = compiler.parseConfigFile(`${import.meta.dirname}/tsconfig.json`);
+  const program = compiler.createProgram(fileNames, options);
+  const { checker } = program.getProject();
   const builtIn = (name) => data.api[name] ?? data.javascript.builtins[name?.replace(/^Readonly|Constructor$/, "")];
   const visit = (node) => {
+    const isFromComment = node.flags & NodeFlags.JSDoc;
+    if (isFromComment) return;
     const file = node.getSourceFile();
     const place = `${relative(page, file.fileName)}:${file.getLineAndCharacterOfPosition(node.getStart()).line + 1}`;
-    const isText = ts.isRegularExpressionLiteral(node) || ts.isStringLiteralLike(node) || ts.isTemplateExpression(node);
+    const isText = isRegularExpressionLiteral(node) || isStringLiteralLikeNode(node) || isTemplateExpression(node);
     if (isText && /\(\?<[=!]/.test(node.getText()))
       check(place, "lookbehind", data.javascript.regular_expressions.lookbehind_assertion);
-    const declaration = ts.isIdentifier(node) && checker.getSymbolAtLocation(node)?.declarations?.[0];
+    const declaration = isIdentifier(node) && checker.getSymbolAtLocation(node)?.declarations[0]?.resolve();
     if (declaration && program.isSourceFileDefaultLibrary(declaration.getSourceFile())) {
       // The declaration may be in a mixin, which MDN lists under each interface that has it.
       const receiver = node.parent.name === node && node.parent.expression;
@@ -62,9 +71,9 @@ function checkScripts() {
       if (owner) check(place, `${owner}.${node.text}`, member(owner));
       else check(place, node.text, builtIn(node.text));
     }
-    ts.forEachChild(node, visit);
+    node.forEachChild(visit);
   };
-  const lineage = (type) => [type.symbol?.name, ...(type.getBaseTypes() ?? []).flatMap(lineage)];
+  const lineage = (type) => [type.getSymbol()?.name, ...(type.getBaseTypes() ?? []).flatMap(lineage)];
   for (const name of fileNames.filter((name) => name.endsWith(".js"))) visit(program.getSourceFile(name));
 }
 
@@ -90,6 +99,6 @@ function checkStyles(path) {
 }
 
 checkScripts();
-ts.sys.readDirectory(page, [".css"]).forEach(checkStyles);
+for (const name of globSync("**/*.css", { cwd: page })) checkStyles(`${page}/${name}`);
 console.log([...faults, `${checked} uses of features, ${faults.size} faults`].join("\n"));
 process.exitCode = faults.size > 0 || checked === 0 ? 1 : 0;
