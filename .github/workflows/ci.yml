@@ -12,7 +12,7 @@ jobs:
     runs-on: ubuntu-latest
     container:
       # The script needs root on Debian. A newer Rust would bring new lints.
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       # Tests make network namespaces, mount loop devices, and wait for the end of orphaned processes.
       options: --privileged --init --volume /dev:/dev
     timeout-minutes: 150
@@ -20,7 +20,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v6
         with:
-          node-version: 20
+          node-version: 26
       - run: rustup component add clippy rustfmt
       - run: .ci/run
 

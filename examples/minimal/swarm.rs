@@ -1,5 +1,7 @@
 //! Sets up libp2p. Its swarm holds the connections, and runs our three protocols.
 
+#![expect(unreachable_code, reason = "libp2p's derive passes on the events of behaviours that have none")]
+
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow};

@@ -86,7 +86,8 @@ pub fn safety_code(one: AuthorId, other: AuthorId) -> String {
     for author in [one.min(other), one.max(other)] {
         let hash = sha256(&[b"distchat/1/safety\0", &author.0]);
         // Six groups of five digits, each from five bytes.
-        for bytes in hash.chunks_exact(5) {
+        let (fives, _) = hash.as_chunks::<5>();
+        for bytes in fives {
             let number: u64 = bytes.iter().fold(0, |number, byte| number << 8 | u64::from(*byte));
             groups.push(format!("{:05}", number % 100_000));
         }

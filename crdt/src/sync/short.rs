@@ -64,11 +64,8 @@ impl Shortener {
 
 /// Splits a byte string into short hashes. Ignores an incomplete one at the end.
 pub(super) fn shorts(bytes: &[u8]) -> impl ExactSizeIterator<Item = Short> + '_ {
-    bytes.chunks_exact(SHORT_LEN).map(|chunk| {
-        let mut short = [0; SHORT_LEN];
-        short.copy_from_slice(chunk);
-        short
-    })
+    let (whole, _) = bytes.as_chunks::<SHORT_LEN>();
+    whole.iter().copied()
 }
 
 /// Packs bits into bytes, the first bit in the lowest bit of the first byte.

@@ -1,5 +1,7 @@
 //! A relay's libp2p swarm: its protocols, and where it listens.
 
+#![expect(unreachable_code, reason = "libp2p's derive passes on the events of behaviours that have none")]
+
 use std::{collections::BTreeSet, net::SocketAddr, time::Duration};
 
 use libp2p::{

@@ -172,7 +172,7 @@ impl From<rusqlite::Error> for StoreError {
         let place = HistoryLocation::default();
         let detail = error.to_string();
         // The file is shorter than it should be. The disk is not to blame.
-        if error.sqlite_error().is_some_and(|error| error.extended_code == ffi::SQLITE_IOERR_SHORT_READ) {
+        if error.sqlite_error().is_some_and(|error| error.extended_code.get() == ffi::SQLITE_IOERR_SHORT_READ) {
             return Self::Damaged { place, detail };
         }
         match error.sqlite_error_code() {

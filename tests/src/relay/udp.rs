@@ -88,7 +88,7 @@ impl RelayControl {
 
     /// Returns whether to change this packet, and counts it if so.
     fn takes_change(&self) -> bool {
-        self.changes.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1)).is_ok()
+        self.changes.try_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1)).is_ok()
     }
 }
 

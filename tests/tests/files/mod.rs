@@ -35,7 +35,8 @@ const LARGE: usize = 6_000_000;
 /// Returns content in which no two blocks are equal, and which differs with the size.
 fn content(size: usize) -> Vec<u8> {
     let mut bytes = vec![0x5a; size];
-    for (number, part) in bytes.chunks_exact_mut(512).enumerate() {
+    let (parts, _) = bytes.as_chunks_mut::<512>();
+    for (number, part) in parts.iter_mut().enumerate() {
         part[..8].copy_from_slice(&((number + size) as u64).to_le_bytes());
     }
     bytes

@@ -77,7 +77,7 @@ fn hundred_thousand_forged_records_do_not_block_discovery() {
         // In the name of every possible host, except those that exist.
         let hosts = (5..=254).map(|n| Ipv4Addr::new(10, 77, 0, n));
         let forgers: Vec<_> = hosts.map(|host| (host, Forger::of(host, by).unwrap())).collect();
-        for n in 0.. {
+        for n in 0..usize::MAX {
             let (host, forger) = &forgers[n % forgers.len()];
             let first = 1 + (n * AT_ONCE % 60_000) as u16;
             forger.tell(&forged(*host, first..first + AT_ONCE as u16)).unwrap();

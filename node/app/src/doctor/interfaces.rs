@@ -99,7 +99,7 @@ fn kind_of(name: &str, links: &[Link]) -> InterfaceKind {
 }
 
 fn gateways() -> Vec<IpAddr> {
-    let gateways = netdev::get_interfaces().into_iter().filter_map(|interface| interface.gateway);
+    let gateways = netdev::interfaces().filter_map(|interface| interface.gateway);
     gateways.flat_map(|gateway| gateway.ipv4).map(IpAddr::V4).collect()
 }
 

@@ -74,7 +74,7 @@ impl Clock {
     /// Returns the day, to find out whether two times are on the same one.
     pub fn date(&self, millis: u64) -> Date {
         let zone = (self.time_zone)();
-        timestamp(millis).to_zoned(zone).date()
+        timestamp(millis).to_zoned_datetime(zone).date()
     }
 }
 

@@ -55,8 +55,8 @@ impl Replicas {
         };
         let mut world = World::new(plan, Trace::silent());
         if script.lesson.has_history {
-            for node in 0..FIRST_NODES {
-                world.hosts[node].disk.durable = history::disk(node).clone();
+            for (node, host) in world.hosts.iter_mut().enumerate().take(FIRST_NODES) {
+                host.disk.durable = history::disk(node).clone();
             }
         }
         for (from, to) in &recording.conditions.cuts {

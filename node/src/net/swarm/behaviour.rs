@@ -1,5 +1,7 @@
 //! The protocols of a node: gossip, sync, and those that keep connections in order.
 
+#![expect(unreachable_code, reason = "libp2p's derive passes on the events of behaviours that have none")]
+
 use std::{sync::Arc, time::Duration};
 
 use distchat_crdt::file::wire::FILE_PROTOCOL;

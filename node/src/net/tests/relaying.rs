@@ -49,7 +49,7 @@ async fn bridging_node_relays_gossip_between_two_networks() {
     };
     let (speaker, _) = &anns[0];
     let say = async {
-        for n in 0_u32.. {
+        for n in 0..u32::MAX {
             speaker.net.publish(&room(1), &n.to_be_bytes().repeat(20));
             sleep(Duration::from_millis(100)).await;
         }

@@ -1,5 +1,7 @@
 //! Foreign programs: some speak another protocol, some are malicious.
 
+#![expect(unreachable_code, reason = "libp2p's derive passes on the events of behaviours that have none")]
+
 use std::{io, sync::Arc};
 
 use distchat_crdt::sync::{Have, Refusal, Request, Response};

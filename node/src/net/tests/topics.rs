@@ -34,7 +34,7 @@ async fn join_all(node: &TestNode, topics: std::ops::Range<usize>) -> Vec<TestRo
 /// Publishes in a room until the other node hears it.
 async fn heard(from: &TestNode, to: &mut Inputs, n: usize) {
     let speak = async {
-        for frame in 0_u64.. {
+        for frame in 0..u64::MAX {
             from.net.publish(&room(n), &frame.to_be_bytes());
             tokio::time::sleep(Duration::from_millis(20)).await;
         }

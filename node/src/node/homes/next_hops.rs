@@ -40,18 +40,20 @@ mod linux {
     };
 
     use netdev::MacAddr;
-    use netlink_packet_core::{NLM_F_DUMP, NLM_F_REQUEST, NetlinkMessage, NetlinkPayload};
+    use netlink_packet_core::{Emitable, NLM_F_DUMP, NLM_F_REQUEST, NetlinkMessage, NetlinkPayload};
     use netlink_packet_route::{
         AddressFamily, RouteNetlinkMessage,
         neighbour::{NeighbourAddress, NeighbourAttribute, NeighbourMessage},
-        route::{RouteAddress, RouteAttribute, RouteMessage, RouteVia},
+        route::{RouteAddress, RouteAttribute, RouteMessage, RouteNextHop, RouteNextHopAttribute, RouteVia},
     };
-    use netlink_sys::{Socket, protocols::NETLINK_ROUTE};
+    use netlink_sys::Socket;
 
     use super::{Destination, NextHop};
 
     /// Each netlink message begins at a multiple of this many bytes.
     const ALIGNMENT: usize = 4;
+    /// The netlink protocol for routes and neighbours.
+    const NETLINK_ROUTE: i32 = 0;
 
     /// Returns the next hops of all routing tables, sorted. Blocks.
     pub(in super::super) fn all() -> io::Result<Vec<NextHop>> {
@@ -80,26 +82,43 @@ mod linux {
 
     /// Returns the interface and the address of each router of a route.
     fn routers(route: &RouteMessage) -> Vec<(u32, IpAddr)> {
-        let router = |interface: u32, attributes: &[RouteAttribute]| {
-            attributes.iter().find_map(|attribute| match attribute {
-                RouteAttribute::Gateway(RouteAddress::Inet(ip)) => Some((interface, IpAddr::V4(*ip))),
-                RouteAttribute::Gateway(RouteAddress::Inet6(ip)) | RouteAttribute::Via(RouteVia::Inet6(ip)) => {
-                    Some((interface, IpAddr::V6(*ip)))
-                }
-                _ => None,
-            })
-        };
         let mut routers = Vec::new();
         for attribute in &route.attributes {
             match attribute {
-                RouteAttribute::Oif(interface) => routers.extend(router(*interface, &route.attributes)),
+                RouteAttribute::Oif(interface) => routers.extend(router_of_route(route).map(|ip| (*interface, ip))),
                 RouteAttribute::MultiPath(paths) => {
-                    routers.extend(paths.iter().filter_map(|path| router(path.interface_index, &path.attributes)));
+                    for path in paths {
+                        routers.extend(router_of_path(path).map(|ip| (path.interface_index, ip)));
+                    }
                 }
                 _ => {}
             }
         }
         routers
+    }
+
+    fn router_of_route(route: &RouteMessage) -> Option<IpAddr> {
+        route.attributes.iter().find_map(|attribute| match attribute {
+            RouteAttribute::Gateway(gateway) => ip_of(gateway),
+            RouteAttribute::Via(RouteVia::Inet6(ip)) => Some(IpAddr::V6(*ip)),
+            _ => None,
+        })
+    }
+
+    fn router_of_path(path: &RouteNextHop) -> Option<IpAddr> {
+        path.attributes.iter().find_map(|attribute| match attribute {
+            RouteNextHopAttribute::Gateway(gateway) => ip_of(gateway),
+            RouteNextHopAttribute::Via(RouteVia::Inet6(ip)) => Some(IpAddr::V6(*ip)),
+            _ => None,
+        })
+    }
+
+    fn ip_of(gateway: &RouteAddress) -> Option<IpAddr> {
+        match gateway {
+            RouteAddress::Inet(ip) => Some(IpAddr::V4(*ip)),
+            RouteAddress::Inet6(ip) => Some(IpAddr::V6(*ip)),
+            _ => None,
+        }
     }
 
     fn neighbour(message: &NeighbourMessage) -> Option<((u32, IpAddr), MacAddr)> {
@@ -120,13 +139,12 @@ mod linux {
     fn dump(request: RouteNetlinkMessage, mut on_row: impl FnMut(RouteNetlinkMessage)) -> io::Result<()> {
         let mut request = NetlinkMessage::from(request);
         request.header.flags = NLM_F_REQUEST | NLM_F_DUMP;
-        request.finalize();
+        let mut bytes = Vec::new();
+        request.emit(&mut bytes).map_err(io::Error::other)?;
         let socket = Socket::new(NETLINK_ROUTE)?;
-        let mut bytes = vec![0; request.buffer_len()];
-        request.serialize(&mut bytes);
         socket.send(&bytes, 0)?;
         // The kernel has the next part ready whenever the last one was read.
-        socket.set_non_blocking(true)?;
+        socket.set_nonblocking(true)?;
         loop {
             let (datagram, _) = socket.recv_from_full()?;
             let mut rest = &datagram[..];

@@ -89,7 +89,7 @@ impl Gateway {
 /// Lists the interfaces, and has the system resolve their routers for the next call. `home_gateways` has the gateways of all
 /// homes. This blocks.
 pub(super) fn interfaces(home_gateways: &BTreeSet<String>) -> Vec<Interface> {
-    let mut up = netdev::get_interfaces();
+    let mut up: Vec<_> = netdev::interfaces().collect();
     up.retain(|system| system.is_up() && system.is_running() && !system.is_loopback());
     let hops = next_hops::all().unwrap_or_else(|error| {
         tracing::warn!(%error, "the routes cannot be read, so only default gateways tell networks apart");

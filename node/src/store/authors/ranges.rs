@@ -62,7 +62,8 @@ mod tests {
         #[test]
         fn ranges_round_trip(ends in prop::collection::btree_set(prop_oneof![0..200_u64, any::<u64>()], 0..20)) {
             let ends: Vec<u64> = ends.into_iter().collect();
-            let mut ranges: Vec<(u64, u64)> = ends.chunks_exact(2).map(|pair| (pair[0], pair[1])).collect();
+            let (pairs, _) = ends.as_chunks::<2>();
+            let mut ranges: Vec<(u64, u64)> = pairs.iter().map(|&[first, last]| (first, last)).collect();
             // Ranges that touch are one range, and no log holds them as two.
             ranges.dedup_by(|next, range| range.1 + 1 == next.0);
             prop_assert_eq!(decode(&encode(ranges.iter().copied())), Some(ranges));

@@ -71,7 +71,7 @@ fn writer_to_be_killed() {
                 std::io::stdout().write_all(format!("\nsaved {} {}\n", key.time.0, key.id).as_bytes()).unwrap();
             }
         });
-        for time in 2.. {
+        for time in 2..u64::MAX {
             let message = message(0, time, time, 0, &[b'x'; 16_000]);
             let key = message.key();
             let sender = sender.clone();

@@ -88,7 +88,8 @@ fn pool() -> Vec<Message> {
 fn commit(pool: &[Message], indices: &Indices) -> Commit {
     let keys = |indices: &[usize]| indices.iter().map(|i| pool[*i].key()).collect::<Vec<_>>();
     let log = |ends: &[u64], forked| {
-        let mut ranges: Vec<(u64, u64)> = ends.chunks_exact(2).map(|pair| (pair[0], pair[1])).collect();
+        let (pairs, _) = ends.as_chunks::<2>();
+        let mut ranges: Vec<(u64, u64)> = pairs.iter().map(|&[first, last]| (first, last)).collect();
         ranges.dedup_by(|next, range| range.1 + 1 == next.0);
         AuthorLog::from_parts(ranges, forked, ends.iter().sum()).unwrap()
     };

@@ -2,7 +2,7 @@
 
 use distchat_node::{Key, MessageId, Timestamp};
 use jiff::civil::{DateTime, Time};
-use jiff::{Span, Zoned};
+use jiff::{Span, ZonedDateTime};
 
 use super::duration::Terms;
 use super::{ParseError, date};
@@ -14,10 +14,10 @@ pub struct Moment(u64);
 impl Moment {
     /// Parses a moment, for clap.
     pub fn parse(text: &str) -> Result<Self, String> {
-        Self::read(text, &Zoned::now())
+        Self::read(text, &ZonedDateTime::now())
     }
 
-    fn read(text: &str, now: &Zoned) -> Result<Self, String> {
+    fn read(text: &str, now: &ZonedDateTime) -> Result<Self, String> {
         let moment = match exact(text.trim(), now) {
             Some(moment) => Ok(moment),
             None => typed(text, now),
@@ -38,7 +38,7 @@ impl Moment {
 }
 
 /// Reads the forms that programs write.
-fn exact(text: &str, now: &Zoned) -> Option<jiff::Timestamp> {
+fn exact(text: &str, now: &ZonedDateTime) -> Option<jiff::Timestamp> {
     if let Ok(span) = text.parse() {
         ago(span, now)
     } else if let Some(seconds) = text.strip_prefix('@') {
@@ -51,7 +51,7 @@ fn exact(text: &str, now: &Zoned) -> Option<jiff::Timestamp> {
     }
 }
 
-fn typed(text: &str, now: &Zoned) -> Result<jiff::Timestamp, ParseError> {
+fn typed(text: &str, now: &ZonedDateTime) -> Result<jiff::Timestamp, ParseError> {
     let is = |word: &str, wanted: &str| word.eq_ignore_ascii_case(wanted);
     let words: Vec<&str> = text.split_whitespace().filter(|word| !is(word, "at")).collect();
     let duration = match &words[..] {
@@ -73,7 +73,7 @@ fn typed(text: &str, now: &Zoned) -> Result<jiff::Timestamp, ParseError> {
     moment.ok_or(ParseError::Malformed)
 }
 
-fn ago(span: Span, now: &Zoned) -> Option<jiff::Timestamp> {
+fn ago(span: Span, now: &ZonedDateTime) -> Option<jiff::Timestamp> {
     now.checked_sub(span.abs()).ok().map(|zoned| zoned.timestamp())
 }
 
@@ -115,7 +115,7 @@ mod tests {
 
     #[test]
     fn moments_are_read_in_the_ways_people_write_them() {
-        let now: Zoned = "2026-11-23T12:00:00+01:00[+01:00]".parse().unwrap();
+        let now: ZonedDateTime = "2026-11-23T12:00:00+01:00[+01:00]".parse().unwrap();
         let at = |text: &str| Moment::read(text, &now).map(|moment| moment.0);
         let utc = |text: &str| u64::try_from(text.parse::<jiff::Timestamp>().unwrap().as_millisecond()).unwrap();
         for (text, expect) in [

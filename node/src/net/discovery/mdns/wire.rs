@@ -210,11 +210,9 @@ pub(super) fn answer(
     let mut texts: Vec<Vec<u8>> =
         addresses.iter().map(|address| format!("{DNSADDR}{address}/p2p/{me}").into_bytes()).collect();
     texts.extend(marks.map(|marks| [MARKS, marks.as_flattened()].concat()));
-    let texts = texts.iter().map(Vec::as_slice).collect();
-    let mut own = vec![
-        (instance.clone(), RData::TXT(rdata::TXT::from_bytes(texts))),
-        (instance, RData::SRV(rdata::SRV::new(0, 0, port, host.clone()))),
-    ];
+    let text = rdata::TXT::try_new(texts.into_iter()).ok()?;
+    let mut own =
+        vec![(instance.clone(), RData::TXT(text)), (instance, RData::SRV(rdata::SRV::new(0, 0, port, host.clone())))];
     let hosts: BTreeSet<IpAddr> = endpoints.iter().map(|(ip, _)| *ip).collect();
     own.extend(hosts.into_iter().map(|ip| (host.clone(), RData::from(ip))));
     for (name, data) in own {
@@ -369,7 +367,7 @@ mod tests {
             let pointer = RData::PTR(rdata::PTR(instance.clone()));
             message.add_answer(Record::from_rdata(service.clone(), u32::MAX, pointer));
             let text = format!("dnsaddr=/ip4/10.0.0.1/tcp/{}/p2p/{}", n + 1, PeerId::random());
-            let text = RData::TXT(rdata::TXT::new(vec![text; 4]));
+            let text = RData::TXT(rdata::TXT::try_new([text.as_bytes(); 4].into_iter()).unwrap());
             message.add_additional(Record::from_rdata(instance, u32::MAX, text));
         }
         let Some(Packet::Announces(announced)) = parse(&message.to_vec().unwrap()) else { panic!("not understood") };

@@ -186,7 +186,8 @@ fn advice(context: &NodelessContext<'_>, time: &str, is_for_person: bool) -> Str
     let open = report::command("open", context.args);
     let icon = if report::is_second_profile(context.args) { " (the icon opens another profile)" } else { "" };
     let local = if is_for_person { time.parse::<jiff::Timestamp>().ok() } else { None };
-    let local = local.map(|time| time.to_zoned(jiff::tz::TimeZone::system()).strftime("%Y-%m-%d %H:%M").to_string());
+    let local =
+        local.map(|time| time.to_zoned_datetime(jiff::tz::TimeZone::system()).strftime("%Y-%m-%d %H:%M").to_string());
     format!(
         "open the chat with {open}{icon}. The backup lacks what you wrote, blocked or joined after {}. Let the newer \
          messages arrive before you write, and stop using the old computer, or others are told that you write from two \

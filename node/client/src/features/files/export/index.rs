@@ -28,7 +28,7 @@ fn member_json(member: &TeamMember) -> Value {
 }
 
 fn first_page(team: &Team, rooms: &[ExportedRoom], left_out: &LeftOut) -> String {
-    let now = jiff::Zoned::now();
+    let now = jiff::ZonedDateTime::now();
     let zone = now.time_zone().iana_name().unwrap_or("the exporting computer");
     let mut page = html::head(&team.name, "");
     page += &format!("<main>\n<h1><bdi>{}</bdi></h1>\n", escaped(&team.name));
