@@ -169,16 +169,18 @@ impl<'a> Pending<'a> {
         Some(Self { key, from, conversation, content, replaces, relation, relay, obstacle: None })
     }
 
-    /// `rivals` are those of [`super::moves::rivals`].
+    /// `rivals` are what [`super::moves::rivals`] returns for all pending invitations: another one may reveal this rival.
     pub(crate) fn describe(&self, account: &Account, observed: &Observed, rivals: &[(Mark, Move)]) -> Invitation {
         let replaced = self.relation.and_then(Relation::replaced).and_then(|room| account.rooms.get(room));
-        let rival = rivals.iter().find(|(mark, _)| *mark == self.content.room.mark);
+        let replaces = replaced.map(|entry| entry.alias.name());
+        let mut of_replaced = rivals.iter().filter(|(_, moved)| Some(&moved.room) == replaces.as_ref());
+        let rival = of_replaced.find(|(mark, _)| *mark == self.content.room.mark);
         Invitation {
             key: self.key,
             via: self.conversation.alias.name(),
             from: observed.people.person(self.from),
             label: self.content.room.expose().label().to_owned(),
-            replaces: replaced.map(|entry| entry.alias.name()),
+            replaces,
             is_rival: rival.is_some(),
             kept: rival.map(|(_, moved)| moved.kept.clone()).unwrap_or_default(),
             invited: observed.people.persons(&self.content.invited),

@@ -122,10 +122,12 @@ fn unfollowed_claims(
     }
     // An invitation is a claim itself: older releases post none, and a full room takes none.
     for invitation in pending {
-        if claims.iter().all(|claim| claim.moved.successor != invitation.content.room.mark) {
+        let successor = invitation.content.room.mark;
+        if claims.iter().all(|claim| claim.moved.successor != successor) {
             let mut claim = implied_claim(account, observed, invitation);
             // A removed member's room can only be a rival. But after two moves, its name passes for that of a successor.
-            claim.is_rival |= members::is_removed(account, observed, room, claim.author);
+            let mut to_same_room = pending.iter().filter(|other| other.content.room.mark == successor);
+            claim.is_rival |= to_same_room.any(|other| members::is_removed(account, observed, room, other.from));
             claims.push(claim);
         }
     }

@@ -319,6 +319,44 @@ fn second_invitation_to_the_room_of_the_removed_is_treated_like_the_first() {
 
 #[test]
 #[ignore = "slow"]
+fn invitation_of_the_removed_marks_a_rival_also_if_it_is_not_the_first() {
+    let machine = Machine::loopback();
+    let [ann, bob, cyd, eve] = members(&machine, ["ann", "bob", "cyd", "eve"]);
+    ann.ask("/remove eve yes", "moved");
+    wait_event(&bob, "invited");
+    bob.ask("/accept", "joined");
+    eve.ask("/remove ann yes", "moved");
+    wait_invitations(&bob, 1);
+    // So eve does not invite bob to her second room at once.
+    eve.ask("/remove bob yes", "moved");
+    run(cyd.launch(), &["accept", &invitation(eve.launch())]);
+    run(cyd.launch(), &["invite", "p/team", &author(bob.launch())]);
+    wait_invitations(&bob, 2);
+    run(eve.launch(), &["invite", "p/team", &author(bob.launch())]);
+    wait_invitations(&bob, 3);
+
+    assert_refused(bob.launch(), &["accept", "--all"], "no invitation can be accepted unseen");
+    let switched = attempt(bob.launch(), &["accept", "cyd"]);
+    assert_warns_of_eve(&switched.stderr);
+}
+
+#[test]
+#[ignore = "slow"]
+fn accept_all_does_not_choose_between_mutual_removals_by_a_second_invitation() {
+    let machine = Machine::loopback();
+    let [ann, bob, cyd, eve] = members(&machine, ["ann", "bob", "cyd", "eve"]);
+    ann.ask("/remove eve yes", "moved");
+    eve.ask("/remove ann yes", "moved");
+    wait_invitations(&bob, 2);
+    run(cyd.launch(), &["accept", &invitation(eve.launch())]);
+    run(cyd.launch(), &["invite", "p/team", &author(bob.launch())]);
+    wait_invitations(&bob, 3);
+
+    assert_refused(bob.launch(), &["accept", "--all"], "no invitation can be accepted unseen");
+}
+
+#[test]
+#[ignore = "slow"]
 fn accept_follows_dismissed_removals_into_the_newest_room() {
     for which in ["p/team", "--all"] {
         let machine = Machine::loopback();

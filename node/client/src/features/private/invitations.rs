@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use distchat_node::{Contact, Invitation, Move, PrivateError, RoomName, Secret, Standing};
+use distchat_node::{Contact, Invitation, Move, Person, PrivateError, RoomName, Secret, Standing};
 
 use super::report::{self, PrivateReport};
 use super::{MIN_KEY_DIGITS, allow, is_key, requests};
@@ -190,16 +190,22 @@ fn is_disputed(invitation: &Invitation, moves: &[Move]) -> bool {
     if invitation.is_rival {
         return true;
     }
-    let mut of_same_room = moves.iter().filter(|moved| Some(&moved.room) == invitation.replaces.as_ref());
-    of_same_room.any(|moved| {
-        let is_this_move = moved.invitation == Some(invitation.key);
-        if is_this_move {
-            // A node of an older release marks a rival only here.
-            return moved.is_rival;
-        }
-        // Somebody else has continued the user's room without the sender.
-        !moved.is_rival && moved.left_out.contains(&invitation.from)
-    })
+    let of_same_room = || moves.iter().filter(|moved| Some(&moved.room) == invitation.replaces.as_ref());
+    let is_this_move = |moved: &&Move| moved.invitation == Some(invitation.key);
+    // Somebody else has continued the user's room without this person.
+    let is_removed = |person: &Person| {
+        let mut others = of_same_room().filter(|moved| !is_this_move(moved));
+        others.any(|moved| !moved.is_rival && moved.left_out.contains(person))
+    };
+    if is_removed(&invitation.from) {
+        return true;
+    }
+    match of_same_room().find(is_this_move) {
+        // A node of an older release marks a rival only here.
+        Some(moved) => moved.is_rival || is_removed(&moved.by),
+        // A move names only the first invitation to its room. So a later one may lead to the room of any move.
+        None => of_same_room().any(|moved| is_removed(&moved.by)),
+    }
 }
 
 /// Declines what `which` selects, which must be from one person, and for one label.
