@@ -63,6 +63,8 @@ jobs:
       - uses: actions/checkout@v5
       - if: matrix.tools
         run: apt-get update && apt-get install --yes --no-install-recommends ${{ matrix.tools }}
+      - if: ${{ !matrix.tools }}
+        run: rustup update --no-self-update stable
       - run: rustup target add ${{ matrix.target }}
       - run: node/packaging/release --target ${{ matrix.target }}
       - uses: actions/upload-artifact@v7

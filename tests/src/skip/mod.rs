@@ -64,7 +64,7 @@ pub fn root_or_skip() -> bool {
 
 /// Returns whether a [`crate::Browser`] can be opened.
 pub fn browser_or_skip() -> bool {
-    or_skip(crate::browser::available(), "Chromium (apt install chromium npm && npm ci --prefix tests/web)").is_some()
+    or_skip(crate::browser::available(), "Chromium and Node.js 26, and npm ci --prefix tests/web").is_some()
 }
 
 /// Returns whether a program is installed. `package` is Debian's.
