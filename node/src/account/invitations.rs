@@ -169,10 +169,11 @@ impl<'a> Pending<'a> {
         Some(Self { key, from, conversation, content, replaces, relation, relay, obstacle: None })
     }
 
-    /// `rivals` are what [`super::moves::rivals`] returns for all pending invitations: another one may reveal this rival.
+    /// `rivals` are what [`super::moves::rivals`] returns for all pending invitations.
     pub(crate) fn describe(&self, account: &Account, observed: &Observed, rivals: &[(Mark, Move)]) -> Invitation {
         let replaced = self.relation.and_then(Relation::replaced).and_then(|room| account.rooms.get(room));
         let replaces = replaced.map(|entry| entry.alias.name());
+        // A room is a rival only of the room that it would replace, which the warning names.
         let mut of_replaced = rivals.iter().filter(|(_, moved)| Some(&moved.room) == replaces.as_ref());
         let rival = of_replaced.find(|(mark, _)| *mark == self.content.room.mark);
         Invitation {

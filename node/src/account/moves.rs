@@ -126,13 +126,19 @@ fn unfollowed_claims(
         if claims.iter().all(|claim| claim.moved.successor != successor) {
             let mut claim = implied_claim(account, observed, invitation);
             // A removed member's room can only be a rival. But after two moves, its name passes for that of a successor.
-            let mut to_same_room = pending.iter().filter(|other| other.content.room.mark == successor);
-            claim.is_rival |= to_same_room.any(|other| members::is_removed(account, observed, room, other.from));
+            claim.is_rival |= has_invitation_from_removed(account, observed, room, successor);
             claims.push(claim);
         }
     }
     claims.sort_by_key(|claim| claim.key);
     claims
+}
+
+/// Whether somebody who was removed from `room` has invited the user to `successor`. A declined invitation counts too.
+fn has_invitation_from_removed(account: &Account, observed: &Observed, room: &RoomEntry, successor: Mark) -> bool {
+    let received = observed.invitations.iter().filter(|invitation| invitation.author != account.me);
+    let mut to_successor = received.filter(|invitation| invitation.content.room.mark == successor);
+    to_successor.any(|invitation| members::is_removed(account, observed, room, invitation.author))
 }
 
 /// `followed` is the move by which the user has come to `room`. A rival is compared with it: which of the two came

@@ -336,23 +336,30 @@ fn invitation_of_the_removed_marks_a_rival_also_if_it_is_not_the_first() {
     wait_invitations(&bob, 3);
 
     assert_refused(bob.launch(), &["accept", "--all"], "no invitation can be accepted unseen");
+    run(bob.launch(), &["block", &author(eve.launch())]);
+    assert_refused(bob.launch(), &["accept", "--all"], "no invitation can be accepted unseen");
     let switched = attempt(bob.launch(), &["accept", "cyd"]);
     assert_warns_of_eve(&switched.stderr);
 }
 
 #[test]
 #[ignore = "slow"]
-fn accept_all_does_not_choose_between_mutual_removals_by_a_second_invitation() {
-    let machine = Machine::loopback();
-    let [ann, bob, cyd, eve] = members(&machine, ["ann", "bob", "cyd", "eve"]);
-    ann.ask("/remove eve yes", "moved");
-    eve.ask("/remove ann yes", "moved");
-    wait_invitations(&bob, 2);
-    run(cyd.launch(), &["accept", &invitation(eve.launch())]);
-    run(cyd.launch(), &["invite", "p/team", &author(bob.launch())]);
-    wait_invitations(&bob, 3);
+fn accept_all_does_not_choose_between_mutual_removals_by_a_third_members_invitation() {
+    for moves_of_eve in 1..=2 {
+        let machine = Machine::loopback();
+        let [ann, bob, cyd, eve] = members(&machine, ["ann", "bob", "cyd", "eve"]);
+        ann.ask("/remove eve yes", "moved");
+        eve.ask("/remove ann yes", "moved");
+        wait_invitations(&bob, 2);
+        if moves_of_eve == 2 {
+            eve.ask("/remove bob yes", "moved");
+        }
+        run(cyd.launch(), &["accept", &invitation(eve.launch())]);
+        run(cyd.launch(), &["invite", "p/team", &author(bob.launch())]);
+        wait_invitations(&bob, 3);
 
-    assert_refused(bob.launch(), &["accept", "--all"], "no invitation can be accepted unseen");
+        assert_refused(bob.launch(), &["accept", "--all"], "no invitation can be accepted unseen");
+    }
 }
 
 #[test]

@@ -191,21 +191,27 @@ fn is_disputed(invitation: &Invitation, moves: &[Move]) -> bool {
         return true;
     }
     let of_same_room = || moves.iter().filter(|moved| Some(&moved.room) == invitation.replaces.as_ref());
+    let successors = || of_same_room().filter(|moved| !moved.is_rival);
     let is_this_move = |moved: &&Move| moved.invitation == Some(invitation.key);
-    // Somebody else has continued the user's room without this person.
-    let is_removed = |person: &Person| {
-        let mut others = of_same_room().filter(|moved| !is_this_move(moved));
-        others.any(|moved| !moved.is_rival && moved.left_out.contains(person))
+    let is_left_out_by_another = |person: &Person| {
+        let mut others = successors().filter(|moved| !is_this_move(moved));
+        others.any(|moved| moved.left_out.contains(person))
     };
-    if is_removed(&invitation.from) {
+    // Then any successor is on the side of one of them.
+    let has_mutual_removal = successors().any(|one| successors().any(|other| remove_each_other(one, other)));
+    if has_mutual_removal || is_left_out_by_another(&invitation.from) {
         return true;
     }
     match of_same_room().find(is_this_move) {
         // A node of an older release marks a rival only here.
-        Some(moved) => moved.is_rival || is_removed(&moved.by),
+        Some(moved) => moved.is_rival || is_left_out_by_another(&moved.by),
         // A move names only the first invitation to its room. So a later one may lead to the room of any move.
-        None => of_same_room().any(|moved| is_removed(&moved.by)),
+        None => of_same_room().any(|moved| is_left_out_by_another(&moved.by)),
     }
+}
+
+fn remove_each_other(one: &Move, other: &Move) -> bool {
+    one.left_out.contains(&other.by) && other.left_out.contains(&one.by)
 }
 
 /// Declines what `which` selects, which must be from one person, and for one label.
