@@ -6,7 +6,7 @@ use distchat_tests::{
         chats::pair,
         command::{assert_refused, attempt, author, offline, patient, run, texts},
         page::Server,
-        private::{invitation, members},
+        private::{invitation, invitation_to, members, private_room},
         screen::{SIZE, enter, sit, wait_gone, wait_typed},
         wait::{ask_until, eventually, greet, room_of, wait_event},
     },
@@ -464,6 +464,24 @@ fn room_of_the_removed_is_not_entered_by_habit_and_can_be_left_again() {
     }
     let sent = ann.launch().clone().without_rooms().options(["send", "p/team", "together"]).run(b"");
     assert!(!sent.stderr.concat().contains("bob"), "{sent:?}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn bare_accept_in_a_moved_room_does_not_ask_about_another_rooms_rival() {
+    let machine = Machine::loopback();
+    let [ann, bob, _eve] = with_rival_of_the_removed(&machine);
+    run(bob.launch(), &["accept", &private_room(ann.launch(), "plans")]);
+    run(ann.launch(), &["invite", "p/plans", &author(bob.launch())]);
+    run(ann.launch(), &["move", "p/plans", "plans", "--yes"]);
+    wait_invitations(&bob, 2);
+
+    let screen = sit(machine.chat("bob").room("p/plans"), SIZE);
+    screen.wait_text("/accept or /dismiss");
+    enter(&screen, "/accept");
+    wait_invitations(&bob, 1);
+    assert_eq!(invitation_to(bob.launch(), "p/plans"), invitation_to(ann.launch(), "p/plans"));
+    assert_eq!(invitation(bob.launch()), invitation(ann.launch()));
 }
 
 #[test]

@@ -244,7 +244,7 @@ async fn accept_and_fetch(run: &mut Run, which: Option<Secret<String>>) -> Resul
     if which.is_none()
         && run.policy().asks_in_doubt()
         && !is_in_conversation
-        && let Some(question) = alert::before_accepting(&node).await
+        && let Some(question) = alert::before_accepting(&node, run.context.current.as_ref()).await
     {
         return run.ask(question).await;
     }

@@ -189,8 +189,15 @@ async fn of_moves(node: &Client) -> Vec<Alert> {
 }
 
 /// Returns the question for a person who has typed `/accept` without a name, if that would switch to a rival successor.
-pub(crate) async fn before_accepting(node: &Client) -> Option<Question> {
+pub(crate) async fn before_accepting(node: &Client, current: Option<&RoomName>) -> Option<Question> {
     let mut moves = node.moves().await.ok()?;
+    let invitations = node.invitations().await.ok()?;
+    // In a room that was moved, `/accept` means its successor, whatever waits in other rooms.
+    if let Some(current) = current
+        && invitations.iter().any(|invitation| invitation.replaces.as_ref() == Some(current))
+    {
+        moves.retain(|moved| moved.room == *current);
+    }
     let room = moves.iter().find(|moved| moved.is_rival && moved.invitation.is_some())?.room.clone();
     moves.retain(|moved| moved.room == room);
     Some(moved(room, &moves).question())
