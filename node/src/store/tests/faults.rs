@@ -386,9 +386,10 @@ async fn history_is_readable_with_plain_sql() {
 #[test]
 fn the_indexes_are_used() {
     let conn = schema::open_writer(None).unwrap();
+    let mut wrong = Vec::new();
     for (query, index) in [
         (query::OWN.as_str(), "USING COVERING INDEX message_own (room=? AND own=? AND <expr>=?)"),
-        (query::NAMED.as_str(), "USING INDEX message_nick (room=? AND <expr>>?)"),
+        (query::NAMED.as_str(), "USING COVERING INDEX message_nick (room=? AND <expr>>?)"),
         (query::NICKS.as_str(), "USING INDEX message_nick (room=? AND <expr>=?)"),
         (keys::AT, "USING PRIMARY KEY (room=? AND (time,id)<(?,?))"),
         (keys::NEXT_PAGE, "USING PRIMARY KEY (room=? AND (time,id)>(?,?))"),
@@ -400,8 +401,8 @@ fn the_indexes_are_used() {
             indexes::LACKING.as_str(),
             "USING COVERING INDEX message_own (room=? AND own=? AND <expr>=? AND time=? AND id=? AND seq=?)",
         ),
-        (indexes::LACKING.as_str(), "USING INDEX message_nick (room=? AND <expr>=? AND time=? AND id=?)"),
-        (indexes::LACKING.as_str(), "USING INDEX message_reaction (room=? AND <expr>=? AND time=? AND id=?)"),
+        (indexes::LACKING.as_str(), "USING COVERING INDEX message_nick (room=? AND <expr>=? AND time=? AND id=?)"),
+        (indexes::LACKING.as_str(), "USING COVERING INDEX message_reaction (room=? AND <expr>=? AND time=? AND id=?)"),
         (indexes::LACKING.as_str(), "USING COVERING INDEX message_topic (room=? AND time=? AND id=?)"),
         (&query::select(&query::IS_LINE, query::BEFORE), "USING PRIMARY KEY (room=? AND (time,id)<(?,?))"),
         (&query::select(&query::IS_LINE, query::AT), "USING PRIMARY KEY (room=? AND time=? AND id=?)"),
@@ -429,11 +430,13 @@ fn the_indexes_are_used() {
         let parameters = statement.parameter_count();
         let plan = statement.query_map(rusqlite::params_from_iter(vec![1; parameters]), |row| row.get(3));
         let plan: Vec<String> = plan.unwrap().map(Result::unwrap).collect();
-        assert!(
-            plan.iter().any(|step| step.contains(index)) && !plan.iter().any(|step| step.contains("TEMP B-TREE")),
-            "{plan:?} for {query}"
-        );
+        let uses_index = plan.iter().any(|step| step.contains(index));
+        let sorts = plan.iter().any(|step| step.contains("TEMP B-TREE"));
+        if !uses_index || sorts {
+            wrong.push(format!("{plan:?} instead of {index} for {query}"));
+        }
     }
+    assert!(wrong.is_empty(), "{wrong:#?}");
 }
 
 /// Planning a statement again for every page or key would cost more than reading the data.
