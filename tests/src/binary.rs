@@ -68,8 +68,13 @@ pub fn workspace() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the tests are a member of a workspace")
 }
 
+/// Returns the target directory in which the running test was built.
+pub fn target_directory() -> Option<PathBuf> {
+    BuildLocation::of_this_test().map(|location| location.directory)
+}
+
 /// Where cargo put the running program, and so how it was built:
-/// `<directory>/[<triple>/]<profile>/[deps|examples/]<program>`.
+/// `<directory>/[<triple>/]<profile>/`, and there `build/<package>/<hash>/out/` for a test, or `examples/`.
 struct BuildLocation {
     directory: PathBuf,
     triple: Option<OsString>,
@@ -80,8 +85,12 @@ impl BuildLocation {
     fn of_this_test() -> Option<Self> {
         let program = env::current_exe().ok()?;
         let folder = program.parent()?;
-        let is_in_subfolder = folder.ends_with("deps") || folder.ends_with("examples");
-        let profile = if is_in_subfolder { folder.parent()? } else { folder };
+        let depth = match folder.file_name()?.to_str()? {
+            "out" => 4,
+            "examples" => 1,
+            _ => 0,
+        };
+        let profile = folder.ancestors().nth(depth)?;
         let above = profile.parent()?;
         // Cargo puts this file into its target directory, even if something else created that directory, but not into a
         // triple's folder inside.

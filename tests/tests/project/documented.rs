@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, process::Command};
 
-use distchat_tests::binary::workspace;
+use distchat_tests::binary::{self, workspace};
 use serde_json::Value;
 
 /// Foreign types that belong to the interface on purpose. These are the network's addresses and identities, which the
@@ -17,23 +17,18 @@ const MEANT: [&str; 4] = [
 /// Returns what rustdoc writes about a library for other programs.
 fn interface(library: &str) -> Value {
     let cargo = std::env::var_os("CARGO").unwrap_or_else(|| env!("CARGO").into());
+    let target = binary::target_directory().unwrap();
     let output = Command::new(cargo)
         .args(["doc", "--quiet", "--locked", "--no-deps", "--lib", "-p", "distchat-crdt", "-p", "distchat-node"])
-        .args(["--target-dir".as_ref(), target().as_os_str()])
+        .args(["--target-dir".as_ref(), target.as_os_str()])
         .env("RUSTDOC", workspace().join(".ci/rustdoc-json"))
         .env("RUSTDOCFLAGS", "--cap-lints allow")
         .current_dir(workspace())
         .output()
         .unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    let file = target().join(format!("doc/distchat_{library}.json"));
+    let file = target.join(format!("doc/distchat_{library}.json"));
     serde_json::from_slice(&std::fs::read(file).unwrap()).unwrap()
-}
-
-/// Returns the target directory in which this test was built.
-fn target() -> std::path::PathBuf {
-    // target/debug/deps/main-…
-    std::env::current_exe().unwrap().ancestors().nth(3).unwrap().to_owned()
 }
 
 /// Returns the library's own items. Private ones are not among them.
