@@ -41,7 +41,7 @@ const MAX_REST: Duration = Duration::from_secs(10);
 const SPREAD_PER_PEER: Duration = Duration::from_millis(25);
 /// A connection that ends sooner than this was turned down by the peer. The pause after it doubles each time, up to
 /// [`MAX_PAUSE_AFTER_BRIEF`].
-const BRIEF_CONNECTION: Duration = Duration::from_secs(1);
+pub(super) const BRIEF_CONNECTION: Duration = Duration::from_secs(1);
 const MAX_PAUSE_AFTER_BRIEF: Duration = Duration::from_secs(60);
 /// How long the node with the higher peer id waits for the other one to dial.
 pub(super) const YIELD_DELAY: Duration = Duration::from_secs(3);

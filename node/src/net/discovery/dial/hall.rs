@@ -14,6 +14,7 @@ use super::{
     AnnouncedBy,
     choice::{Choice, Connections, Sharers},
     directory::Directory,
+    found::BRIEF_CONNECTION,
 };
 use crate::{
     net::discovery::{
@@ -43,6 +44,8 @@ pub(super) struct Hall {
     interests: SortedMap<Interest, Sharers>,
     /// When each peer on trial was chosen.
     on_trial: SortedMap<PeerId, Instant>,
+    /// Since when each peer is connected.
+    connected_at: SortedMap<PeerId, Instant>,
     /// When the next review is due. `None` outside of a hall.
     review_at: Option<Instant>,
     reviewed_at: Option<Instant>,
@@ -59,6 +62,7 @@ impl Hall {
             directory: Directory::default(),
             interests: SortedMap::new(),
             on_trial: SortedMap::new(),
+            connected_at: SortedMap::new(),
             review_at: None,
             reviewed_at: None,
             entered_at: None,
@@ -158,10 +162,21 @@ impl Hall {
         }
     }
 
-    /// A connection that ends during its trial has failed: the peer may have no space for it.
-    pub(super) fn note_disconnected(&mut self, now: Instant, peer: &PeerId) {
-        let was_on_trial = self.note_failure(now, peer);
-        if !was_on_trial && let Some(listing) = self.directory.get_mut(peer) {
+    pub(super) fn note_connected(&mut self, now: Instant, peer: PeerId) {
+        self.connected_at.entry(peer).or_insert_with(|| now);
+    }
+
+    /// `was_dialled` tells whether this node had chosen and dialled the peer.
+    pub(super) fn note_disconnected(&mut self, now: Instant, peer: &PeerId, was_dialled: bool) {
+        let connected_at = self.connected_at.remove(peer);
+        let was_brief = connected_at.is_some_and(|connected_at| now < connected_at + BRIEF_CONNECTION);
+        if was_brief && !was_dialled {
+            // The peer has probably expected an earlier node at this address. It can be chosen as if it had never dialled.
+            self.on_trial.remove(peer);
+        } else if self.on_trial.contains_key(peer) {
+            // The peer may have no space for this node.
+            self.note_failure(now, peer);
+        } else if let Some(listing) = self.directory.get_mut(peer) {
             listing.note_parting(now);
         }
         self.review_soon(now);

@@ -317,16 +317,17 @@ impl Dialer {
         self.connected.insert(peer);
         self.cached_deadline = CachedDeadline::Outdated;
         self.found.connected(now, &peer, address);
+        self.hall.note_connected(now, peer);
         self.wanted.connected(&peer);
     }
 
     /// Notes that the last connection to this peer has ended.
     pub(crate) fn disconnected(&mut self, now: Instant, peer: PeerId) {
         self.connected.remove(&peer);
-        self.dialled.remove(&peer);
+        let was_dialled = self.dialled.remove(&peer);
         self.cached_deadline = CachedDeadline::Outdated;
         self.found.disconnected(now, &peer, &mut self.random);
-        self.hall.note_disconnected(now, &peer);
+        self.hall.note_disconnected(now, &peer, was_dialled);
         self.release_to_hall(&peer);
         self.wanted.disconnected(now, &peer, &mut self.random);
     }

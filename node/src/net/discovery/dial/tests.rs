@@ -512,3 +512,53 @@ fn crowd_spreads_its_dials_to_a_newcomer() {
     assert!((1..25).contains(&early), "{delays:?}");
     assert!(delays.iter().all(|delay| *delay < 5 * SECOND), "{delays:?}");
 }
+
+/// A dialler in a hall, and the only other member of its room, which has the lower id.
+fn setup_hall() -> (Dialer, Instant, PeerId) {
+    let (mut dialer, now, _, member) = setup();
+    let room = Interest([1; 32]);
+    dialer.enter_hall(now);
+    dialer.set_interests(now, &[(room, Role::Member)].into_iter().collect());
+    let marks = Some([room.mark(&member)].into());
+    dialer.note_heard(now, &Announcement { peer: member, address: addr("/ip4/10.0.0.2/tcp/1"), marks });
+    (dialer, now, member)
+}
+
+fn dial_after_review(dialer: &mut Dialer, now: Instant) -> Option<Dial> {
+    dialer.review_hall(now, &|_, _| false);
+    dialer.next(now)
+}
+
+#[test]
+fn member_of_a_hall_that_dials_and_hangs_up_is_dialled_at_once() {
+    for is_chosen_before in [false, true] {
+        let (mut dialer, now, member) = setup_hall();
+        if is_chosen_before {
+            dialer.review_hall(now, &|_, _| false);
+        }
+        dialer.connected(now, member, &addr(SOMEWHERE));
+        dialer.disconnected(now, member);
+        let dial = dial_after_review(&mut dialer, now);
+        assert_eq!(dial.map(|dial| dial.target), Some(Target::Found(member)), "chosen before: {is_chosen_before}");
+    }
+}
+
+#[test]
+fn member_of_a_hall_gets_time_to_dial_first_after_a_lasting_connection() {
+    let (mut dialer, start, member) = setup_hall();
+    dialer.connected(start, member, &addr(SOMEWHERE));
+    let now = start + 20 * SECOND;
+    dialer.disconnected(now, member);
+    assert_eq!(dial_after_review(&mut dialer, now), None);
+    assert!(dialer.next(now + YIELD_DELAY).is_some());
+}
+
+#[test]
+fn member_of_a_hall_that_turns_a_dial_down_gets_a_pause() {
+    let (mut dialer, now, member) = setup_hall();
+    let dial = dial_after_review(&mut dialer, now).unwrap();
+    meet(&mut dialer, now, &dial);
+    dialer.disconnected(now, member);
+    assert_eq!(dial_after_review(&mut dialer, now + SECOND), None);
+    assert!(dial_after_review(&mut dialer, now + 10 * SECOND).is_some());
+}
