@@ -443,11 +443,14 @@ fn rival_removals_are_told_and_end_in_one_room() {
 fn room_of_the_removed_is_not_entered_by_habit_and_can_be_left_again() {
     let machine = Machine::loopback();
     let [ann, bob, eve] = with_rival_of_the_removed(&machine);
-    let screen = sit(machine.chat("bob").room("p/team"), SIZE);
-    screen.wait_text("eve made another new room without ann, with eve: /dismiss");
-    enter(&screen, "/accept");
-    screen.wait_text("who was removed from p/team");
-    drop(screen);
+    for habit in ["/accept", "/accept p/team"] {
+        let screen = sit(machine.chat("bob").room("p/team"), SIZE);
+        screen.wait_text("eve made another new room without ann, with eve: /dismiss");
+        enter(&screen, habit);
+        screen.wait_text("who was removed from p/team");
+        screen.wait_text("join the new room of eve");
+        assert_eq!(invitation(bob.launch()), invitation(ann.launch()), "after {habit}");
+    }
 
     for is_printed in [true, false] {
         bob.ask(&format!("/accept {}", invitation(eve.launch())), "joined");

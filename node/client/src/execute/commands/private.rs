@@ -22,7 +22,7 @@ use crate::features::private::via::{self, RelaySource, Via};
 use crate::features::private::{self, PrivateAction, invitations, roll, secret};
 use crate::features::{catch_up, devices, team};
 use crate::model::command::Command;
-use crate::model::question::{self, addressee, alert};
+use crate::model::question::{self, Question, addressee, alert};
 use crate::model::report::Report;
 use crate::rpc::{Client, Problem};
 
@@ -238,13 +238,26 @@ async fn accept(run: &mut Run, which: Option<Secret<String>>) -> Result<(), Prob
     }
 }
 
+/// Returns the question before a switch to a rival successor, unless the user has named its sender or its invitation.
+async fn question_about_rival(
+    node: &Client,
+    current: Option<&RoomName>,
+    which: Option<&Secret<String>>,
+) -> Option<Question> {
+    match which {
+        Some(which) => {
+            let room = RoomName::parse_local(which.expose().trim()).ok()?;
+            alert::before_following(node, &room).await
+        }
+        None if current.is_some_and(RoomName::is_conversation) => None,
+        None => alert::before_accepting(node, current).await,
+    }
+}
+
 async fn accept_and_fetch(run: &mut Run, which: Option<Secret<String>>) -> Result<(), Problem> {
     let node = run.node();
-    let is_in_conversation = run.context.current.as_ref().is_some_and(RoomName::is_conversation);
-    if which.is_none()
-        && run.policy().asks_in_doubt()
-        && !is_in_conversation
-        && let Some(question) = alert::before_accepting(&node, run.context.current.as_ref()).await
+    if run.policy().asks_in_doubt()
+        && let Some(question) = question_about_rival(&node, run.context.current.as_ref(), which.as_ref()).await
     {
         return run.ask(question).await;
     }

@@ -197,7 +197,7 @@ fn is_disputed(invitation: &Invitation, moves: &[Move]) -> bool {
         let mut others = successors().filter(|moved| !is_this_move(moved));
         others.any(|moved| moved.left_out.contains(person))
     };
-    // Then any successor is on the side of one of them.
+    // Then a successor may be on the side of one of them.
     let has_mutual_removal = successors().any(|one| successors().any(|other| remove_each_other(one, other)));
     if has_mutual_removal || is_left_out_by_another(&invitation.from) {
         return true;

@@ -512,7 +512,10 @@ pub(super) fn kept_in_successor(kept: &[Person], room: &RoomName) -> Option<Stri
         return None;
     }
     let names = list(kept.iter().map(person));
-    Some(format!("{names} had been removed from your previous room, but can read the new {room}"))
+    Some(format!(
+        "{names} had been removed from your previous room, but can read the new {room}. \
+         To go back, ask a member of the previous room to invite you again"
+    ))
 }
 
 fn lifetime_clause(lifetime: Option<Lifetime>, wording: Wording) -> String {

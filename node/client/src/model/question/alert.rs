@@ -190,17 +190,28 @@ async fn of_moves(node: &Client) -> Vec<Alert> {
 
 /// Returns the question for a person who has typed `/accept` without a name, if that would switch to a rival successor.
 pub(crate) async fn before_accepting(node: &Client, current: Option<&RoomName>) -> Option<Question> {
-    let mut moves = node.moves().await.ok()?;
     let invitations = node.invitations().await.ok()?;
     // In a room that was moved, `/accept` means its successor, whatever waits in other rooms.
     if let Some(current) = current
         && invitations.iter().any(|invitation| invitation.replaces.as_ref() == Some(current))
     {
-        moves.retain(|moved| moved.room == *current);
+        return before_following(node, current).await;
     }
-    let room = moves.iter().find(|moved| moved.is_rival && moved.invitation.is_some())?.room.clone();
-    moves.retain(|moved| moved.room == room);
-    Some(moved(room, &moves).question())
+    let moves = node.moves().await.ok()?;
+    let rival = moves.iter().find(|moved| is_invited_rival(moved))?;
+    before_following(node, &rival.room).await
+}
+
+/// Returns the question for a person who wants to follow into this room's successor, if that may be a rival.
+pub(crate) async fn before_following(node: &Client, room: &RoomName) -> Option<Question> {
+    let mut moves = node.moves().await.ok()?;
+    moves.retain(|moved| moved.room == *room);
+    let has_rival = moves.iter().any(is_invited_rival);
+    has_rival.then(|| moved(room.clone(), &moves).question())
+}
+
+fn is_invited_rival(moved: &Move) -> bool {
+    moved.is_rival && moved.invitation.is_some()
 }
 
 /// Returns the question for a person who has typed `/here`, or `None` if there is nobody to admit and no network to add.
