@@ -57,7 +57,9 @@ impl Destination {
     }
 
     pub(super) fn command_ended(&mut self, outcome: &Outcome) {
-        let has_failed = outcome.reports.iter().any(|report| matches!(report, Report::Error { .. }));
+        // Line mode takes no answer, so a question ends a command as an error does.
+        let has_failed =
+            outcome.reports.iter().any(|report| matches!(report, Report::Error { .. } | Report::Question(_)));
         if outcome.entered.is_some() {
             self.has_failed_to_enter = false;
             self.refused_join = None;

@@ -1,7 +1,7 @@
 //! What the other members see of a removal, and how they follow it.
 
 use distchat_tests::{
-    Browser, Chat, Key, Machine, PATIENCE,
+    Browser, Chat, Key, Machine, PATIENCE, Terminal,
     helpers::{
         chats::pair,
         command::{assert_refused, attempt, author, offline, patient, run, texts},
@@ -467,6 +467,18 @@ fn room_of_the_removed_is_not_entered_by_habit_and_can_be_left_again() {
     }
     let sent = ann.launch().clone().without_rooms().options(["send", "p/team", "together"]).run(b"");
     assert!(!sent.stderr.concat().contains("bob"), "{sent:?}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn line_behind_a_refused_accept_is_not_posted_in_the_current_room() {
+    let machine = Machine::loopback();
+    let [_ann, bob, _eve] = with_rival_of_the_removed(&machine);
+    let chat = Terminal::start(machine.chat("bob").room("general").env("TERM", "dumb"), SIZE);
+    enter(&chat, "/accept");
+    enter(&chat, "for the team only");
+    chat.wait_text("line 2 was not sent");
+    assert_eq!(texts(bob.launch(), "general"), [""; 0]);
 }
 
 #[test]

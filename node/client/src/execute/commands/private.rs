@@ -22,6 +22,7 @@ use crate::features::private::via::{self, RelaySource, Via};
 use crate::features::private::{self, PrivateAction, invitations, roll, secret};
 use crate::features::{catch_up, devices, team};
 use crate::model::command::Command;
+use crate::model::policy::Policy;
 use crate::model::question::{self, Question, addressee, alert};
 use crate::model::report::Report;
 use crate::rpc::{Client, Problem};
@@ -241,24 +242,26 @@ async fn accept(run: &mut Run, which: Option<Secret<String>>) -> Result<(), Prob
 /// Returns the question before a switch to a rival successor, unless the user has named its sender or its invitation.
 async fn question_about_rival(
     node: &Client,
+    policy: Policy,
     current: Option<&RoomName>,
     which: Option<&Secret<String>>,
 ) -> Option<Question> {
+    let is_in_conversation = current.is_some_and(RoomName::is_conversation);
     match which {
-        Some(which) => {
+        None if policy.asks_in_doubt() && !is_in_conversation => alert::before_accepting(node, current).await,
+        // Line mode could only refuse, and a script may drive it through a terminal.
+        Some(which) if policy.has_dialogs() => {
             let room = RoomName::parse_local(which.expose().trim()).ok()?;
             alert::before_following(node, &room).await
         }
-        None if current.is_some_and(RoomName::is_conversation) => None,
-        None => alert::before_accepting(node, current).await,
+        _ => None,
     }
 }
 
 async fn accept_and_fetch(run: &mut Run, which: Option<Secret<String>>) -> Result<(), Problem> {
     let node = run.node();
-    if run.policy().asks_in_doubt()
-        && let Some(question) = question_about_rival(&node, run.context.current.as_ref(), which.as_ref()).await
-    {
+    let current = run.context.current.as_ref();
+    if let Some(question) = question_about_rival(&node, run.policy(), current, which.as_ref()).await {
         return run.ask(question).await;
     }
     let Accepted { reports, warning } = match which {

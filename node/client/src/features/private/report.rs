@@ -514,7 +514,7 @@ pub(super) fn kept_in_successor(kept: &[Person], room: &RoomName) -> Option<Stri
     let names = list(kept.iter().map(person));
     Some(format!(
         "{names} had been removed from your previous room, but can read the new {room}. \
-         To go back, ask a member of the previous room to invite you again"
+         Remove them again, or ask a member of the previous room to invite you back"
     ))
 }
 
