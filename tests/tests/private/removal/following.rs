@@ -1,13 +1,13 @@
 //! What the other members see of a removal, and how they follow it.
 
 use distchat_tests::{
-    Browser, Chat, Key, Machine, PATIENCE, Terminal,
+    Browser, Chat, Key, Machine, PATIENCE,
     helpers::{
         chats::pair,
         command::{assert_refused, attempt, author, offline, patient, run, texts},
         page::Server,
         private::{invitation, invitation_to, members, private_room},
-        screen::{SIZE, enter, sit, wait_gone, wait_typed},
+        screen::{SIZE, enter, line_mode, sit, wait_gone, wait_typed},
         wait::{ask_until, eventually, greet, room_of, wait_event},
     },
     is, is_message, skip,
@@ -474,7 +474,7 @@ fn room_of_the_removed_is_not_entered_by_habit_and_can_be_left_again() {
 fn line_behind_a_refused_accept_is_not_posted_in_the_current_room() {
     let machine = Machine::loopback();
     let [_ann, bob, _eve] = with_rival_of_the_removed(&machine);
-    let chat = Terminal::start(machine.chat("bob").room("general").env("TERM", "dumb"), SIZE);
+    let chat = line_mode(machine.chat("bob").room("general"));
     enter(&chat, "/accept");
     enter(&chat, "for the team only");
     chat.wait_text("line 2 was not sent");
