@@ -443,7 +443,7 @@ fn rival_removals_are_told_and_end_in_one_room() {
 fn room_of_the_removed_is_not_entered_by_habit_and_can_be_left_again() {
     let machine = Machine::loopback();
     let [ann, bob, eve] = with_rival_of_the_removed(&machine);
-    for habit in ["/accept", "/accept p/team"] {
+    for habit in ["/accept", "/accept p/team", "/accept team"] {
         let screen = sit(machine.chat("bob").room("p/team"), SIZE);
         screen.wait_text("eve made another new room without ann, with eve: /dismiss");
         enter(&screen, habit);

@@ -239,7 +239,8 @@ async fn accept(run: &mut Run, which: Option<Secret<String>>) -> Result<(), Prob
     }
 }
 
-/// Returns the question before a switch to a rival successor, unless the user has named its sender or its invitation.
+/// Returns the question before a switch to a rival successor, for an `/accept` that a person may type from habit: a bare one,
+/// or one with the room's name.
 async fn question_about_rival(
     node: &Client,
     policy: Policy,
@@ -251,7 +252,11 @@ async fn question_about_rival(
         None if policy.asks_in_doubt() && !is_in_conversation => alert::before_accepting(node, current).await,
         // Line mode could only refuse, and a script may drive it through a terminal.
         Some(which) if policy.has_dialogs() => {
-            let room = RoomName::parse_local(which.expose().trim()).ok()?;
+            let mut room = RoomName::parse_local(which.expose().trim()).ok()?;
+            // `team` is the label of an invitation to `p/team`.
+            if room.is_public() {
+                room = RoomName::parse_local(&format!("p/{room}")).ok()?;
+            }
             alert::before_following(node, &room).await
         }
         _ => None,
