@@ -9,6 +9,7 @@
 mod destination;
 mod finish;
 mod input;
+mod latest;
 mod notices;
 mod requests;
 
@@ -45,6 +46,7 @@ use tokio_util::task::AbortOnDropHandle;
 
 use self::destination::Destination;
 use self::input::LineInput;
+use self::latest::LatestMessages;
 use self::notices::LateNotices;
 use self::requests::ContactRequests;
 use crate::job;
@@ -63,6 +65,8 @@ pub(crate) struct Session {
     // From the user to the node.
     input: LineInput,
     destination: Destination,
+    /// `None` unless a person has typed the program's command. A script on a terminal means the current room.
+    latest: Option<LatestMessages>,
     outbox: Outbox,
     /// The exit code of the first message that could not be sent.
     unsent_exit_code: Option<u8>,
@@ -166,6 +170,7 @@ impl Session {
         let mut outbox = Outbox::new(node.clone(), policy);
         outbox.transfers.download_dir.clone_from(&options.download_dir);
         let is_person = is_typed && printer.is_text();
+        let is_started_by_person = is_person && job::is_typed();
         let holds_requests = !options.requests && !is_person;
         let requests = ContactRequests::new(&node, &options.rooms, holds_requests).await;
         let events = node.events().await;
@@ -183,6 +188,7 @@ impl Session {
             signals,
             input,
             destination: Destination::default(),
+            latest: is_started_by_person.then(LatestMessages::default),
             outbox,
             unsent_exit_code: None,
             lingering: None,
@@ -279,7 +285,11 @@ impl Session {
         let origin = if self.input.is_typed() { LineOrigin::Lines } else { LineOrigin::Script };
         // Whether the line is meant to switch to a private room or a conversation.
         let tries_to_enter = attempt::is_attempt(&line, room.as_ref(), origin);
-        match self.review(&line, command) {
+        let verdict = self.review(&line, command);
+        if let Some(latest) = &mut self.latest {
+            latest.line_reviewed(&line, matches!(verdict, Verdict::Refuse(_)));
+        }
+        match verdict {
             Verdict::GoOn => {}
             Verdict::Warn(warnings) => self.warn(warnings, command),
             Verdict::Ask(question) => return self.refuse_unconfirmed(&question),
@@ -323,6 +333,7 @@ impl Session {
             alert: self.destination.moved(),
             expects_other_room: self.destination.has_failed_to_enter(),
             repeats_join: self.destination.repeats_refused_join(line),
+            room_of_meant_message: self.latest.as_ref().and_then(|latest| latest.room_meant_by(line, command)),
         };
         review(Entry::Line { line, command }, &facts, self.outbox.policy())
     }
@@ -344,10 +355,11 @@ impl Session {
             return self.report_too_long(text.len());
         }
         let open_room = room.filter(|room| self.node.room(room).is_some());
-        match open_room {
-            Some(room) => self.outbox.post(self.input.line_number(), room, Post::text(text)),
-            None => self.report_failure(Problem::no_room(self.outbox.policy().hints)),
+        let Some(room) = open_room else { return self.report_failure(Problem::no_room(self.outbox.policy().hints)) };
+        if let Some(latest) = &mut self.latest {
+            latest.user_has_written(&room);
         }
+        self.outbox.post(self.input.line_number(), room, Post::text(text));
     }
 
     /// Refuses a line that would need a confirmation. The next line cannot be the answer: it may have been typed already.
@@ -486,6 +498,9 @@ impl Session {
             }
             return;
         }
+        if let Some(latest) = &mut self.latest {
+            latest.update_shown(&update);
+        }
         let taken_name = self.notice_of_taken_name(&update);
         let deposit = self.deposits.follow(&update).map(|report| Report::File(report.into()));
         if matches!(update, Update::Gaps { .. }) {
@@ -562,6 +577,9 @@ impl Session {
         }
         let has_switched = self.destination.room() != outcome.current.as_ref();
         self.destination.command_ended(&outcome);
+        if let Some(latest) = &mut self.latest {
+            latest.command_ended(&outcome);
+        }
         if let Some(problem) = outcome.unsent {
             self.unsent_exit_code.get_or_insert(Failure::from(problem).code);
         }

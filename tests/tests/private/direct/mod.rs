@@ -1,6 +1,7 @@
 //! Direct messages: each arrives exactly once, and goes to the key that its writer means.
 
 mod addressee;
+mod line_mode;
 mod reinstall;
 mod requests;
 

@@ -46,11 +46,21 @@ pub struct Facts<'a> {
     pub expects_other_room: bool,
     /// Whether the user repeats a `/join` that was refused, and so confirms it.
     pub repeats_join: bool,
+    /// The room of the message that the command seems to mean. Needed only where the screen mixes rooms.
+    pub room_of_meant_message: Option<&'a RoomName>,
 }
 
 impl<'a> Facts<'a> {
     pub fn new(room: Option<&'a RoomName>, teams: &'a TeamRooms) -> Self {
-        Self { room, teams, open_rooms: &[], alert: None, expects_other_room: false, repeats_join: false }
+        Self {
+            room,
+            teams,
+            open_rooms: &[],
+            alert: None,
+            expects_other_room: false,
+            repeats_join: false,
+            room_of_meant_message: None,
+        }
     }
 
     /// Names the room, and says who can read it.
@@ -146,6 +156,7 @@ fn slips_in_line(line: &str, command: Option<&Command>, facts: &Facts<'_>, polic
         }
         slips.extend(rooms::failed_switch(command, facts));
         slips.extend(rooms::outdated_room(command, facts));
+        slips.extend(rooms::message_of_another_room(facts));
     }
     for slip in &mut slips {
         line.clone_into(&mut slip.question.line);

@@ -72,6 +72,23 @@ pub(super) fn failed_switch(command: &Command, facts: &Facts<'_>) -> Option<Slip
     Some(Slip { refusal: Some(Problem::new("room-not-open", reason)), stops_scripts: true, ..Slip::new(question) })
 }
 
+/// Finds a command that seems to mean a message of another room, but would choose one of the current room.
+pub(super) fn message_of_another_room(facts: &Facts<'_>) -> Option<Slip> {
+    let room = facts.room?;
+    let other = facts.room_of_meant_message.filter(|meant| *meant != room)?;
+    let here = facts.teams.shown(room);
+    let there = facts.teams.shown(other);
+    let way_there = match facts.teams.typed(other) {
+        Some(name) => format!("`/join {name}` first"),
+        None => "open that group message first".to_owned(),
+    };
+    let reason = format!(
+        "it may be meant for the latest message in {there}, but you are in {here}: {way_there}, \
+         or for {here}, enter the line again"
+    );
+    Some(Slip::new(Question::new("another room", reason)))
+}
+
 /// Finds a command for a room that others have left for a successor, where the people whom they have removed still read.
 /// Also finds one for a conversation with a retired key.
 pub(super) fn outdated_room(command: &Command, facts: &Facts<'_>) -> Option<Slip> {
