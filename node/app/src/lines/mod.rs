@@ -65,7 +65,7 @@ pub(crate) struct Session {
     // From the user to the node.
     input: LineInput,
     destination: Destination,
-    /// `None` unless a person has typed the program's command. A script on a terminal means the current room.
+    /// `None` unless a person seems to have typed the program's command. A script means the current room.
     latest: Option<LatestMessages>,
     outbox: Outbox,
     /// The exit code of the first message that could not be sent.
@@ -499,7 +499,7 @@ impl Session {
             return;
         }
         if let Some(latest) = &mut self.latest {
-            latest.update_shown(&update);
+            latest.update_shown(&update, self.destination.room());
         }
         let taken_name = self.notice_of_taken_name(&update);
         let deposit = self.deposits.follow(&update).map(|report| Report::File(report.into()));

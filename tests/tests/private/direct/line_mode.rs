@@ -58,11 +58,17 @@ fn reply_after_a_direct_message_reaches_the_room_only_if_repeated() {
     enter(&chat, "/reply 50k");
     chat.wait_text("line 1 was not sent: it may be meant for the latest message in dm/ann");
 
+    ann.say("who is coming?");
+    chat.wait_text("who is coming?");
     enter(&chat, "/reply see you there");
     chat.wait_text("line 2 was not sent");
+    ann.send("/msg bob and on Friday?");
+    chat.wait_text("and on Friday?");
+    enter(&chat, "/reply see you there");
+    chat.wait_text("line 3 was not sent");
     enter(&chat, "/reply see you there");
     ann.wait_text("see you there");
-    assert_eq!(texts(ann.launch(), ROOM), ["lunch at noon", "fine", "see you there"]);
+    assert_eq!(texts(ann.launch(), ROOM), ["lunch at noon", "fine", "who is coming?", "see you there"]);
 }
 
 #[test]
@@ -72,8 +78,7 @@ fn edit_follows_a_newer_message_in_the_room() {
     let chat = typed_line_mode(&bob);
     enter(&chat, "/msg ann between us");
     chat.wait_text("<bob> between us");
-    enter(&chat, "tea at fuor");
-    enter(&chat, "/edit tea at four");
+    enter(&chat, "tea at fuor\n/edit tea at four");
     chat.wait_text("edited their message");
     assert_eq!(texts(&bob, ROOM), ["lunch at noon", "fine", "tea at four"]);
 }

@@ -268,12 +268,16 @@ fn accept_names_the_removed_person_in_a_competing_room() {
 /// Ann removes Eve, and Bob follows. Then Eve invites him to a rival without Ann.
 fn with_rival_of_the_removed(machine: &Machine) -> [Chat; 3] {
     let [ann, bob, eve] = members(machine, ["ann", "bob", "eve"]);
+    make_rival(&ann, &bob, &eve);
+    [ann, bob, eve]
+}
+
+fn make_rival(ann: &Chat, bob: &Chat, eve: &Chat) {
     ann.ask("/remove eve yes", "moved");
-    wait_event(&bob, "invited");
+    wait_event(bob, "invited");
     bob.ask("/accept", "joined");
     eve.ask("/remove ann yes", "moved");
     bob.wait_for("eve's invitation", PATIENCE, |event| is(event, "invited") && event["from"]["nick"] == "eve");
-    [ann, bob, eve]
 }
 
 #[test]
@@ -467,6 +471,23 @@ fn room_of_the_removed_is_not_entered_by_habit_and_can_be_left_again() {
     }
     let sent = ann.launch().clone().without_rooms().options(["send", "p/team", "together"]).run(b"");
     assert!(!sent.stderr.concat().contains("bob"), "{sent:?}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn accept_by_label_asks_about_the_rival_of_a_numbered_alias() {
+    let machine = Machine::loopback();
+    private_room(&machine.chat("bob"), "team");
+    let [ann, eve] = members(&machine, ["ann", "eve"]);
+    let bob = machine.chat("bob").room("bob").start();
+    let joined = bob.ask(&format!("/accept {}", invitation(ann.launch())), "joined");
+    assert_eq!(joined["room"], "p/team-2");
+    greet(&[&ann, &bob, &eve]);
+    make_rival(&ann, &bob, &eve);
+
+    let screen = sit(machine.chat("bob").room("general"), SIZE);
+    enter(&screen, "/accept team");
+    screen.wait_text("who was removed from p/team-2");
 }
 
 #[test]

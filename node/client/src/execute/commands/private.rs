@@ -252,12 +252,12 @@ async fn question_about_rival(
         None if policy.asks_in_doubt() && !is_in_conversation => alert::before_accepting(node, current).await,
         // Line mode could only refuse, and a script may drive it through a terminal.
         Some(which) if policy.has_dialogs() => {
-            let mut room = RoomName::parse_local(which.expose().trim()).ok()?;
-            // `team` is the label of an invitation to `p/team`.
-            if room.is_public() {
-                room = RoomName::parse_local(&format!("p/{room}")).ok()?;
+            for room in invitations::replaced_rooms(node, which.expose().trim()).await {
+                if let Some(question) = alert::before_following(node, &room).await {
+                    return Some(question);
+                }
             }
-            alert::before_following(node, &room).await
+            None
         }
         _ => None,
     }

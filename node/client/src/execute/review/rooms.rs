@@ -80,7 +80,7 @@ pub(super) fn message_of_another_room(facts: &Facts<'_>) -> Option<Slip> {
     let there = facts.teams.shown(other);
     let way_there = match facts.teams.typed(other) {
         Some(name) => format!("`/join {name}` first"),
-        None => "open that group message first".to_owned(),
+        None => "open that group message with `/msg` first".to_owned(),
     };
     let reason = format!(
         "it may be meant for the latest message in {there}, but you are in {here}: {way_there}, \

@@ -291,13 +291,27 @@ async fn select(
     Ok((invitations, requests))
 }
 
+/// Returns the rooms that would be replaced by the invitations with this alias or label. As in [`select`], an alias comes first.
+pub(crate) async fn replaced_rooms(node: &Client, name: &str) -> Vec<RoomName> {
+    // Without the list, accepting fails, too, and says why.
+    let mut invitations = node.invitations().await.unwrap_or_default();
+    let is_alias = invitations.iter().any(|invitation| replaces(invitation, name));
+    let is_named = if is_alias { replaces } else { has_label };
+    invitations.retain(|invitation| is_named(invitation, name));
+    invitations.into_iter().filter_map(|invitation| invitation.replaces).collect()
+}
+
 fn replaces(invitation: &Invitation, alias: &str) -> bool {
     invitation.replaces.as_ref().is_some_and(|room| room.as_str() == alias)
 }
 
 fn is_called(invitation: &Invitation, word: &str) -> bool {
     let has_id = word.len() >= MIN_KEY_DIGITS && invitation.key.id.to_string().starts_with(&word.to_ascii_lowercase());
-    has_id || RoomName::parse_local(word).is_ok_and(|name| !name.is_conversation() && name.label() == invitation.label)
+    has_id || has_label(invitation, word)
+}
+
+fn has_label(invitation: &Invitation, word: &str) -> bool {
+    RoomName::parse_local(word).is_ok_and(|name| !name.is_conversation() && name.label() == invitation.label)
 }
 
 /// Returns the conversation with a person. The text may be a mangled invitation, so an error must not repeat it.
