@@ -78,7 +78,7 @@ fn edit_follows_a_newer_message_in_the_room() {
     let chat = typed_line_mode(&bob);
     enter(&chat, "/msg ann between us");
     chat.wait_text("<bob> between us");
-    enter(&chat, "tea at fuor\n/edit tea at four");
+    chat.paste("tea at fuor\n/edit tea at four\n");
     chat.wait_text("edited their message");
     assert_eq!(texts(&bob, ROOM), ["lunch at noon", "fine", "tea at four"]);
 }
