@@ -31,6 +31,7 @@ struct Uptake {
 pub(super) struct Offers {
     ranges: VecDeque<OfferRange>,
     in_flight: usize,
+    has_sent_any: bool,
     unjudged: Uptake,
     /// How many of the offered messages were new to the peer.
     pub(super) taken: u64,
@@ -48,6 +49,15 @@ impl Offers {
 
     pub(super) fn is_empty(&self) -> bool {
         self.ranges.is_empty()
+    }
+
+    /// Drops the pending offers, unless none has been sent yet: the first has the newest messages, which may be only here.
+    ///
+    /// Unlike [`Self::stop`], this does not prevent the session's closing hello, for which the peer may be waiting.
+    pub(super) fn skip_all_but_first(&mut self) {
+        if self.has_sent_any {
+            self.ranges.clear();
+        }
     }
 
     /// Whether the next offer may be sent. Until the peer has taken something, only one offer is in flight: it may be
@@ -79,6 +89,7 @@ impl Offers {
         }
         if !keys.is_empty() {
             self.in_flight += 1;
+            self.has_sent_any = true;
         }
         keys
     }

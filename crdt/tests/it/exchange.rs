@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use distchat_crdt::{
     Draft, Key, Keypair, Message, Signer, Timestamp, kind,
-    sync::{MAX_PAGE, Refusal, Request, Response},
+    sync::{Input, MAX_PAGE, Refusal, Request, Response},
 };
 
-use crate::world::{START_MS, World, room_id};
+use crate::world::{START_MS, Step, World, room_id};
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -124,6 +124,79 @@ fn source_of_a_fetch_does_not_offer_the_same_messages() {
         assert_eq!(offered, [0; 2], "host {joiner} joined");
         world.assert_no_offences();
     }
+}
+
+/// Posts a message and wants a receipt for it. A peer that lacks it is then greeted again at once.
+fn send(world: &mut World, host: usize) {
+    world.say(host, "anybody here?");
+    world.run_for(SECOND / 100);
+    world.input(host, Input::WatchReceipts { of: Vec::new() });
+}
+
+/// Lets a joiner catch up with a source, while one of the first events is late. Returns how many bytes the source sent.
+fn sent_despite_late_event(joiner: usize, held: [&[Message]; 2], late_event: usize, delay: Duration) -> usize {
+    let source = 1 - joiner;
+    let [of_joiner, of_source] = held;
+    let mut world = World::new(2);
+    world.give(joiner, of_joiner);
+    world.give(source, of_source);
+    send(&mut world, source);
+    world.read_time = SECOND / 4;
+
+    world.connect(0, 1);
+    for _ in 0..late_event {
+        world.step(Step::Happen(world.pending()[0]));
+    }
+    let next = world.pending()[0];
+    if world.may_be_lost(next) {
+        world.delay(next, delay);
+    }
+    world.run_until_equal(SECOND * 8);
+    world.run_for(SECOND * 3);
+    assert!(world.hosts.iter().any(|host| !host.synced.is_empty()), "each side waits for the other");
+    world.assert_no_offences();
+    world.hosts[source].served + world.hosts[source].offered
+}
+
+#[test]
+fn source_stops_offering_once_a_late_joiner_fetches() {
+    let of_source = history_of(&Keypair::from_seed([8; 32]), 1000, 0, 1000);
+    let history_bytes: usize = of_source.iter().map(|message| message.bytes().len()).sum();
+    // The first 50 of these are older than the source's history, and take several pages.
+    let older = history_of(&Keypair::from_seed([9; 32]), 1050, 0, 1000);
+    // The offers in flight come twice. This network has no rate limit, so their window grows quickly during a long delay.
+    let limits = [(SECOND / 10, history_bytes / 5), (SECOND * 3 / 2, history_bytes * 2 / 5)];
+    for (delay, limit) in limits {
+        for backlog in [0, 1, 50] {
+            for joiner in [0, 1] {
+                for late_event in 0..12 {
+                    println!("host {joiner} joins with {backlog} messages, and event {late_event} is {delay:?} late");
+                    let sent = sent_despite_late_event(joiner, [&older[..backlog], &of_source], late_event, delay);
+                    let repeated = sent.saturating_sub(history_bytes);
+                    assert!(repeated < limit, "{repeated} bytes came twice");
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn joiner_that_fetches_elsewhere_gets_a_short_visitors_message() {
+    let [joiner, source, visitor] = [0, 1, 2];
+    let mut world = World::new(3);
+    let messages = history_of(&world.hosts[source].keys.clone(), 2000, 0, 1000);
+    world.give(source, &messages);
+    world.give(visitor, &messages);
+    world.read_time = SECOND / 2;
+    world.connect(joiner, source);
+    world.run_for(SECOND * 3 / 4);
+
+    send(&mut world, visitor);
+    world.connect(joiner, visitor);
+    world.run_for(SECOND * 3 / 2);
+    assert!(world.message_counts()[joiner] < 2000, "the joiner is still catching up");
+    assert_eq!(world.hosts[visitor].receipts.len(), 1);
+    world.assert_no_offences();
 }
 
 #[test]

@@ -459,6 +459,13 @@ impl World {
         )
     }
 
+    /// Makes an event happen later, as when TCP has to repeat a frame.
+    pub fn delay(&mut self, number: u64, time: Duration) {
+        if let Some((host, event)) = self.take_event(number) {
+            self.schedule(host, time, event);
+        }
+    }
+
     /// Performs the step that the test has chosen.
     pub fn step(&mut self, step: Step) {
         match step {

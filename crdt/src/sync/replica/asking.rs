@@ -111,6 +111,17 @@ impl PeerState {
         self.handle().is_some() && self.session.is_none() && self.avoid_until <= now
     }
 
+    /// Whether the peer has just requested nodes or ranges, so that a session of its own is under way.
+    fn has_begun(&self, now: Duration) -> bool {
+        self.asking_at.is_some_and(|at| now < at + SHORT_WAIT)
+    }
+
+    /// Whether the peer is far behind, and seems to get what it lacks by itself.
+    pub(super) fn needs_no_offers(&self, now: Duration) -> bool {
+        let is_fetching = now < self.fetching_until || self.has_begun(now);
+        self.behind_by > FAR_BEHIND && is_fetching
+    }
+
     /// When to greet the peer next, apart from the rounds. While the peer is avoided, nothing it does brings this
     /// forward.
     pub(super) fn next_hello_at(&self) -> Option<Duration> {
@@ -327,8 +338,7 @@ impl Replica {
         }
 
         // If both sides discover the difference at once, they would do the same work twice.
-        let peer_has_begun = state.asking_at.is_some_and(|at| now < at + SHORT_WAIT);
-        let peer_goes_first = if peer_has_begun {
+        let peer_goes_first = if state.has_begun(now) {
             // The peer goes on. But if this side is past its first hello, both have begun, and the lower id goes on.
             session.is_at_first_hello() || *peer < self.me
         } else {

@@ -260,6 +260,7 @@ impl Replica {
         while self.may_ask(peer) {
             let Some(state) = self.peers.get_mut(peer) else { return };
             let page_limit = state.window.page_limit();
+            let needs_no_offers = state.needs_no_offers(self.now.mono);
             let Some(session) = &mut state.session else { return };
             let transfer = self.asking.transfer.as_ref();
             let newest_piece = transfer.and_then(|transfer| transfer.pieces.keys().next_back()).copied();
@@ -284,6 +285,10 @@ impl Replica {
                 continue;
             }
 
+            // A peer whose requests were late may begin to fetch during this session. Offers would bring it the same messages.
+            if needs_no_offers {
+                session.offers.skip_all_but_first();
+            }
             if session.offers.may_start_next() {
                 let keys = session.offers.start_next(&self.room, page_limit);
                 if !keys.is_empty() {
