@@ -51,9 +51,9 @@ impl Offers {
         self.ranges.is_empty()
     }
 
-    /// Drops the pending offers, unless none has been sent yet: the first has the newest messages, which may be only here.
+    /// Drops the pending offers if one has been sent. The first has the newest messages found so far, which may be only here.
     ///
-    /// Unlike [`Self::stop`], this does not prevent the session's closing hello, for which the peer may be waiting.
+    /// Unlike [`Self::stop`], this lets a session that has moved messages send its closing hello, which the peer may await.
     pub(super) fn skip_all_but_first(&mut self) {
         if self.has_sent_any {
             self.ranges.clear();
