@@ -118,6 +118,7 @@ mod answer;
 mod io;
 mod offers;
 mod page_limit;
+mod pages;
 mod peer;
 mod proof;
 mod receipts;

@@ -31,6 +31,8 @@ struct Uptake {
 pub(super) struct Offers {
     ranges: VecDeque<OfferRange>,
     in_flight: usize,
+    /// Whether an offer is being read from the store. The next waits, because what does not fit into this one is newer.
+    is_reading: bool,
     has_sent_any: bool,
     unjudged: Uptake,
     /// How many of the offered messages were new to the peer.
@@ -63,7 +65,8 @@ impl Offers {
     /// Whether the next offer may be sent. Until the peer has taken something, only one offer is in flight: it may be
     /// getting the same messages from others, and then a whole window of offers would be wasted.
     pub(super) fn may_start_next(&self) -> bool {
-        !self.ranges.is_empty() && (self.taken > 0 || self.in_flight == 0)
+        let has_space = self.taken > 0 || self.in_flight == 0;
+        !self.ranges.is_empty() && !self.is_reading && has_space
     }
 
     /// Returns the keys to offer next, newest first. Unless there are none, the outcome must be reported with
@@ -89,13 +92,15 @@ impl Offers {
         }
         if !keys.is_empty() {
             self.in_flight += 1;
+            self.is_reading = true;
             self.has_sent_any = true;
         }
         keys
     }
 
-    /// Puts back the keys that did not fit into a request, for the next one.
-    pub(super) fn put_back(&mut self, keys: &[Key]) {
+    /// Ends the reading of an offer, and puts back the keys that did not fit into it, for the next one.
+    pub(super) fn on_read(&mut self, keys: &[Key]) {
+        self.is_reading = false;
         if self.is_stopped {
             return;
         }

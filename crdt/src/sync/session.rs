@@ -25,6 +25,7 @@ use super::{
     RoomHello, SHORT_LEN, Summaries, Summary, Wanted,
     answer::{self, DIGIT_BITS, MAX_CHILDREN, lacking},
     offers::Offers,
+    pages::WaitingPages,
     replica::{
         Gain,
         transfer::{self, Piece},
@@ -130,6 +131,26 @@ pub(super) enum SessionRequest {
     Offer(Gain),
 }
 
+impl SessionRequest {
+    /// Where the newest range begins that the request fetches.
+    pub(super) fn fetched_start(&self) -> Option<Key> {
+        match self {
+            Self::Fetch(wants) => wants.first().map(Want::start),
+            Self::Piece(piece) => Some(piece.from),
+            Self::Hello | Self::Nodes(_) | Self::Offer(_) => None,
+        }
+    }
+
+    /// Where the newest range or region of the request begins, unless it is a piece, which any peer could deliver.
+    pub(super) fn leader_only_start(&self) -> Option<Key> {
+        match self {
+            Self::Fetch(wants) => wants.first().map(Want::start),
+            Self::Nodes(regions) => regions.first().map(Prefix::first),
+            Self::Hello | Self::Piece(_) | Self::Offer(_) => None,
+        }
+    }
+}
+
 #[derive(Debug)]
 pub(super) struct Session {
     /// The peer's number for the room.
@@ -149,6 +170,7 @@ pub(super) struct Session {
     wants: BTreeMap<(Key, u64), Want>,
     want_serial: u64,
     pub(super) offers: Offers,
+    pub(super) pages: WaitingPages,
     /// The regions that are known to differ and have yet to be asked about, by their first key.
     regions: BTreeMap<Key, Prefix>,
     /// How many requests are open. An offer counts from when its messages are read from the store.
@@ -189,6 +211,7 @@ impl Session {
             wants: BTreeMap::new(),
             want_serial: 0,
             offers: Offers::default(),
+            pages: WaitingPages::default(),
             regions: BTreeMap::new(),
             in_flight: 0,
             received: 0,
@@ -227,7 +250,8 @@ impl Session {
 
     /// Whether all known work is done. Pieces do not count, because the transfer has taken them over.
     pub(super) fn is_done(&self) -> bool {
-        self.in_flight == 0 && self.wants.is_empty() && self.offers.is_empty() && self.regions.is_empty()
+        let is_all_fetched = self.wants.is_empty() && self.regions.is_empty() && self.pages.is_empty();
+        self.in_flight == 0 && is_all_fetched && self.offers.is_empty()
     }
 
     /// Handles the answer to a hello, except for the messages of its tail.
@@ -311,6 +335,13 @@ impl Session {
         !self.wants.is_empty()
     }
 
+    /// Where the newest range or region begins that the peer has yet to be asked about.
+    pub(super) fn newest_unrequested_start(&self) -> Option<Key> {
+        let of_want = self.wants.last_key_value().map(|((from, _), _)| *from);
+        let of_region = self.regions.last_key_value().map(|(first, _)| *first);
+        of_want.max(of_region)
+    }
+
     /// Whether every wanted range begins before this key.
     pub(super) fn is_newer_than_wants(&self, key: Key) -> bool {
         self.wants.last_key_value().is_none_or(|((from, _), _)| key > *from)
@@ -332,7 +363,17 @@ impl Session {
 
     /// Returns the next request for a page of at most `limit` bytes. Ranges that the page does not reach are asked for
     /// again, so a short page gets a short request.
-    pub(super) fn next_fetch(&mut self, room: &Room, limit: usize) -> Option<(SessionRequest, Request)> {
+    ///
+    /// A page is merged as a whole. So the request ends where a range that another one fetches would come in between.
+    /// `other_starts` are the starts of those ranges.
+    pub(super) fn next_fetch(
+        &mut self,
+        room: &Room,
+        limit: usize,
+        other_starts: impl Iterator<Item = Key>,
+    ) -> Option<(SessionRequest, Request)> {
+        let (&(newest_start, _), _) = self.wants.last_key_value()?;
+        let next_other_start = other_starts.filter(|start| *start < newest_start).max();
         let mut asked: Vec<Want> = Vec::new();
         let mut listed_bytes = 0;
         // The lists of a request may be a sixteenth as long as its page.
@@ -345,7 +386,9 @@ impl Session {
             }
             let (Filter::Except(list) | Filter::Only(list)) = &want.range.filter;
             let fits = listed_bytes + list.len() <= max_listed_bytes && asked.len() < max_ranges;
-            if !asked.is_empty() && !fits {
+            let (start, _) = place;
+            let is_below_other = next_other_start.is_some_and(|other_start| start < other_start);
+            if !asked.is_empty() && (!fits || is_below_other) {
                 self.wants.insert(place, want);
                 break;
             }
@@ -562,6 +605,7 @@ impl Session {
         self.debt = debt_after(self.debt, bytes, gain);
         self.unvouched_bytes += gain.unvouched_bytes;
         self.received += gain.messages as u64;
+        self.pages.earn(gain.bytes);
         self.note_progress(now, gain);
         if exceeds_debt_limit(self.debt) { Err(Abort::Fruitless) } else { Ok(()) }
     }

@@ -35,6 +35,16 @@ impl Want {
         Self { range, excepted: Vec::new() }
     }
 
+    /// The first key of the range.
+    pub(super) fn start(&self) -> Key {
+        self.piece(Timestamp::MAX).from
+    }
+
+    /// The key below which the range lies.
+    pub(super) fn end(&self) -> Key {
+        self.piece(Timestamp::MAX).below
+    }
+
     fn piece(&self, upper: Timestamp) -> Piece {
         let (from, below) = self.range.bounds(last_key(upper));
         Piece { from, below }

@@ -3,6 +3,7 @@
 //! - `api`: edge cases of small public functions
 //! - `exchange`: replicas exchange messages until they are equal, and what that costs
 //! - `importing`: messages imported from a file are accepted by the same rules as those from a peer
+//! - `ordering`: no fetched message is merged before a newer one, which may delete it
 //! - `pausing`: a replica that accepts no messages for a while
 //! - `receipts`: which nodes have messages on disk
 //! - `vectors`: the test vectors and limits that PROTOCOL.md states
@@ -33,6 +34,7 @@ mod laws;
 mod leaving;
 mod liars;
 mod oracle;
+mod ordering;
 mod pausing;
 mod receipts;
 mod relaying;

@@ -44,6 +44,9 @@ pub struct Host {
     pub receipts: Vec<(AuthorId, Key)>,
     /// How long a write to disk takes.
     pub write_time: Duration,
+    /// How long a byte of a page takes to reach this host, and until when earlier pages occupy its link.
+    pub byte_time: Duration,
+    link_busy_until: Duration,
     /// Bytes of messages sent in pages.
     pub served: usize,
     /// Bytes of messages offered to others.
@@ -163,6 +166,8 @@ impl World {
             imported: Vec::new(),
             receipts: Vec::new(),
             write_time: Duration::from_millis(1),
+            byte_time: Duration::ZERO,
+            link_busy_until: Duration::ZERO,
             served: 0,
             offered: 0,
             pages_in_flight: BTreeMap::new(),
@@ -379,17 +384,20 @@ impl World {
         if response == Response::Refused(Refusal::Busy) {
             self.hosts[asker].refused += 1;
         }
+        let mut on_link = Duration::ZERO;
         if let Response::Page(page) = &response {
             self.hosts[host].served += page.messages.len();
             let asker = &mut self.hosts[asker];
             asker.pages_in_flight.remove(&id);
+            asker.link_busy_until = asker.link_busy_until.max(self.now) + asker.byte_time * page.messages.len() as u32;
+            on_link = asker.link_busy_until - self.now;
         }
 
         let peer = self.hosts[host].peer.clone();
         let is_late = self.liars.contains(&host) && matches!(response, Response::Page(_) | Response::Refused(_));
         let late = if is_late { self.liar_delay } else { Duration::ZERO };
         let answered = Input::Answered { peer, id, response: Some(response) };
-        self.schedule(asker, LATENCY + late, PendingEvent::Input(answered));
+        self.schedule(asker, LATENCY + on_link + late, PendingEvent::Input(answered));
     }
 
     /// Reads as many of these messages as fit into `max_bytes`, but always the first.

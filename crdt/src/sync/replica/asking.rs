@@ -18,6 +18,7 @@ use crate::{
     AuthorId, Fingerprint, Key, Message, Timestamp,
     sync::{
         Blob, Filter, Greeting, Offer, Output, Page, Peer, Refusal, Replica, Request, Response, RoomGreeting,
+        pages::FetchedPage,
         session::{self, Abort, AfterGreeting, Session, SessionRequest, last_key},
         want::Want,
         window::Window,
@@ -218,8 +219,8 @@ impl Replica {
             (SessionRequest::Nodes(regions), Some(Response::Nodes(answer))) => {
                 self.with_session(peer, |session, room| session.on_summaries(room, regions, &answer))
             }
-            (SessionRequest::Fetch(wants), Some(Response::Page(page))) => self.on_page(peer, wants, &page),
-            (SessionRequest::Piece(piece), Some(Response::Page(page))) => self.on_piece_page(peer, piece, &page),
+            (SessionRequest::Fetch(wants), Some(Response::Page(page))) => self.on_page(peer, wants, page),
+            (SessionRequest::Piece(piece), Some(Response::Page(page))) => self.on_piece_page(peer, piece, page),
             (SessionRequest::Offer(offered), Some(Response::Offered(taken))) => {
                 let credible = self.count_taken(peer, taken);
                 self.with_session(peer, |session, _| session.on_offer_answer(now, offered, taken, credible))
@@ -252,7 +253,7 @@ impl Replica {
     }
 
     /// Calls `f` with the peer's session. Does nothing if the session is over.
-    fn with_session(
+    pub(super) fn with_session(
         &mut self,
         peer: &Peer,
         f: impl FnOnce(&mut Session, &crate::Room) -> Result<(), Abort>,
@@ -370,21 +371,13 @@ impl Replica {
         }
     }
 
-    fn on_page(&mut self, peer: &Peer, wants: Vec<Want>, page: &Page) -> Result<(), Abort> {
-        let cuts = self.usable_cuts(page);
+    fn on_page(&mut self, peer: &Peer, wants: Vec<Want>, page: Page) -> Result<(), Abort> {
+        let cuts = self.usable_cuts(&page);
+        let has_cuts = !cuts.is_empty();
         let Some(session) = self.peers.get_mut(peer).and_then(|state| state.session.as_mut()) else { return Ok(()) };
-        let answered = session.on_page(wants, page, cuts)?;
+        let answered = session.on_page(wants, &page, cuts)?;
         self.collect_pieces(peer);
-        self.take_page(peer, &page.messages, &answered)?;
-        self.with_session(peer, |session, room| {
-            // A page with cuts has answered its last range only in part.
-            if !cuts.is_empty()
-                && let Some(partial) = answered.last()
-            {
-                session.ask_what_peer_lacks(room, partial);
-            }
-            Ok(())
-        })
+        self.queue_page(peer, FetchedPage { messages: page.messages.into_inner(), answered, has_cuts })
     }
 
     /// Merges the messages of a page or a tail, and charges the peer for what was not new.
@@ -481,12 +474,13 @@ impl Replica {
             self.end_session(peer);
             return self.greet_later(peer, SHORT_WAIT);
         }
-        session.offers.put_back(rest);
+        session.offers.on_read(rest);
         let offered = Gain { messages: fit.len(), bytes: encoded.iter().map(Vec::len).sum(), unvouched_bytes: 0 };
         let oldest_first: Vec<Vec<u8>> = encoded.into_iter().rev().collect();
         let messages = Blob::cut(oldest_first.concat());
         let request = Request::Offer(Offer { handle, messages });
         self.ask(peer, InFlight::Session(SessionRequest::Offer(offered)), request);
+        self.advance_transfer();
     }
 }
 

@@ -4,7 +4,12 @@
 
 use std::time::Duration;
 
-use super::{asking::PeerState, requests::InFlight, schedule::SHORT_WAIT, transfer::ActiveTransfer};
+use super::{
+    asking::PeerState,
+    requests::InFlight,
+    schedule::SHORT_WAIT,
+    transfer::{ActiveTransfer, Piece},
+};
 use crate::sync::{
     Peer, Replica,
     session::{self, Abort, Session, SessionRequest},
@@ -110,7 +115,10 @@ impl Replica {
         let cancelled =
             self.asking.in_flight.cancel(|asked, what| asked == peer && matches!(what, InFlight::Session(_)));
         let piece = |what| if let InFlight::Session(SessionRequest::Piece(piece)) = what { Some(piece) } else { None };
-        let unfinished = cancelled.into_iter().filter_map(piece).collect();
+        let mut unfinished: Vec<Piece> = cancelled.into_iter().filter_map(piece).collect();
+        if let Some(session) = &session {
+            unfinished.extend(session.pages.pieces(session.upper));
+        }
         self.leave_transfer(peer, session.map_or(0, |session| session.received), unfinished);
     }
 

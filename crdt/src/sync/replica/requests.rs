@@ -49,6 +49,13 @@ impl Requests {
         cancelled.map(|(_, request)| request.purpose).collect()
     }
 
+    pub(super) fn of_sessions(&self) -> impl Iterator<Item = &SessionRequest> {
+        self.by_id.values().filter_map(|request| match &request.purpose {
+            InFlight::Session(asked) => Some(asked),
+            _ => None,
+        })
+    }
+
     pub(super) fn awaits_holes(&self, peer: &Peer) -> bool {
         self.by_id.values().any(|request| request.peer == *peer && matches!(request.purpose, InFlight::Holes(_)))
     }

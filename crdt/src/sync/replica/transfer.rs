@@ -24,6 +24,7 @@ use crate::{
     Key, Room, Timestamp,
     sync::{
         Fetch, Filter, MAX_PAGE, Page, Peer, Range, Replica, Request, Wanted,
+        pages::FetchedPage,
         session::{Abort, Session, SessionRequest, last_key},
         want::Want,
         window::MAX_WINDOW,
@@ -124,6 +125,11 @@ impl ActiveTransfer {
         was_helped
     }
 
+    /// The start of each piece for which a peer has yet to be asked.
+    pub(super) fn piece_starts(&self) -> impl Iterator<Item = Key> {
+        self.pieces.keys().copied()
+    }
+
     fn take_newest_piece(&mut self) -> Option<Piece> {
         self.pieces.pop_last().map(|(from, below)| Piece { from, below })
     }
@@ -169,14 +175,16 @@ impl Replica {
     }
 
     /// Handles a page of a piece. What remains of the piece goes back into the transfer.
-    pub(super) fn on_piece_page(&mut self, peer: &Peer, piece: Piece, page: &Page) -> Result<(), Abort> {
+    pub(super) fn on_piece_page(&mut self, peer: &Peer, piece: Piece, page: Page) -> Result<(), Abort> {
         let leads = self.is_leader(peer);
-        let (rest, result) = match remaining(piece, page, self.usable_cuts(page), leads) {
+        let (rest, result) = match remaining(piece, &page, self.usable_cuts(&page), leads) {
             Ok(rest) => {
                 // The page has answered the part of the piece above the rest.
                 let from = rest.first().map_or(piece.from, |newest| newest.below);
-                let result = self.take_page(peer, &page.messages, &[Want::all(Piece { from, ..piece })]);
-                (rest, result)
+                let answered = vec![Want::all(Piece { from, ..piece })];
+                let has_cuts = !rest.is_empty();
+                let fetched = FetchedPage { messages: page.messages.into_inner(), answered, has_cuts };
+                (rest, self.queue_page(peer, fetched))
             }
             Err(abort) => (vec![piece], Err(abort)),
         };
@@ -188,8 +196,9 @@ impl Replica {
         result
     }
 
-    /// Sends the next requests of the transfer, as far as the store keeps up.
+    /// Merges what the transfer has fetched, and sends its next requests, as far as the store keeps up.
     pub(super) fn advance_transfer(&mut self) {
+        self.merge_due_pages();
         let Some(transfer) = &self.asking.transfer else { return };
         let leader = transfer.leader.clone();
         self.ask_leader(&leader);
@@ -197,6 +206,10 @@ impl Replica {
         let Some(transfer) = &self.asking.transfer else { return };
         for helper in transfer.helpers.clone() {
             self.ask_helper(&helper);
+        }
+        // Asking drops the ranges that others have delivered, and pages may have waited only for these.
+        if self.has_due_page() {
+            return self.advance_transfer();
         }
         self.greet_leader_if_done();
     }
@@ -258,6 +271,8 @@ impl Replica {
     /// Sends the leader as many requests as its window allows: fetches first, then offers, then questions about the tree.
     fn ask_leader(&mut self, peer: &Peer) {
         while self.may_ask(peer) {
+            let has_early_pages = self.has_waiting_pages();
+            let is_piece_wanted = self.is_piece_wanted_from(peer);
             let Some(state) = self.peers.get_mut(peer) else { return };
             let page_limit = state.window.page_limit();
             let needs_no_offers = state.needs_no_offers(self.now.mono);
@@ -265,8 +280,10 @@ impl Replica {
             let transfer = self.asking.transfer.as_ref();
             let newest_piece = transfer.and_then(|transfer| transfer.pieces.keys().next_back()).copied();
 
-            // A careful session goes strictly newest first, even if that means asking about the tree before fetching.
-            let must_search_first = session.careful && session.is_newest_a_region(newest_piece);
+            // A careful session goes strictly newest first, even if that means asking about the tree before fetching. So
+            // does one whose pages wait for the newer ones.
+            let is_newest_first = session.careful || has_early_pages;
+            let must_search_first = is_newest_first && session.is_newest_a_region(newest_piece);
             if must_search_first && let Some((asked, request)) = session.next_nodes(&self.room, page_limit) {
                 session.in_flight += 1;
                 self.ask(peer, InFlight::Session(asked), request);
@@ -275,11 +292,17 @@ impl Replica {
 
             // Fetch a piece of the transfer or the session's own ranges, whichever is newer.
             let is_piece_next = newest_piece.is_some_and(|start| session.is_newer_than_wants(start));
+            if is_piece_next && !is_piece_wanted {
+                return;
+            }
             if is_piece_next {
                 self.ask_piece(peer);
                 continue;
             }
-            if let Some((asked, request)) = session.next_fetch(&self.room, page_limit) {
+            let unrequested_starts = transfer.into_iter().flat_map(ActiveTransfer::piece_starts);
+            let requested_starts = self.asking.in_flight.of_sessions().filter_map(SessionRequest::fetched_start);
+            let other_starts = unrequested_starts.chain(requested_starts);
+            if let Some((asked, request)) = session.next_fetch(&self.room, page_limit, other_starts) {
                 session.in_flight += 1;
                 self.ask(peer, InFlight::Session(asked), request);
                 continue;
@@ -313,12 +336,13 @@ impl Replica {
     }
 
     fn ask_helper(&mut self, peer: &Peer) {
-        while self.may_ask(peer) && self.asking.transfer.as_ref().is_some_and(|transfer| !transfer.pieces.is_empty()) {
+        while self.may_ask(peer) && self.is_piece_wanted_from(peer) {
             self.ask_piece(peer);
         }
         // Release an idle helper, unless it is idle only because the store's queue is full. The lower limit of a talking
         // room is no reason to keep it, because such a room takes no helpers.
-        if self.in_flight_to(peer) == 0 && self.commits.bytes() < MAX_UNCOMMITTED {
+        let is_idle = self.session(peer).is_none_or(Session::is_done);
+        if is_idle && self.commits.bytes() < MAX_UNCOMMITTED {
             self.end_session(peer);
         }
     }
@@ -502,14 +526,20 @@ impl Replica {
             return;
         }
         for peer in peers {
-            let makes_progress = self.peers.get(&peer).is_some_and(|state| {
-                let slack = state.window.slack();
-                state.session.as_ref().is_some_and(|session| !session.is_stuck(self.now.mono, slack))
-            });
-            if !makes_progress {
+            // A leader is blamed for being stuck, but only merging shows whether its pages are of any use.
+            if self.is_stuck(&peer) && self.is_leader(&peer) {
+                self.merge_pages_of(&peer);
+            }
+            if self.is_stuck(&peer) {
                 self.abort(&peer, Abort::Fruitless);
             }
         }
+    }
+
+    fn is_stuck(&self, peer: &Peer) -> bool {
+        let Some(state) = self.peers.get(peer) else { return false };
+        let slack = state.window.slack();
+        state.session.as_ref().is_some_and(|session| session.is_stuck(self.now.mono, slack))
     }
 }
 

@@ -1,0 +1,87 @@
+//! The pages that a session has fetched, and that wait to be merged.
+
+use super::{
+    MAX_PAGE,
+    replica::transfer::{Piece, as_piece},
+    session::ANSWER_COST,
+    want::Want,
+};
+use crate::{Key, Timestamp};
+
+/// The messages of a page, still encoded.
+#[derive(Debug)]
+pub(super) struct FetchedPage {
+    pub(super) messages: Vec<u8>,
+    /// The ranges that the page has answered, newest first, without the parts that remain to be fetched.
+    pub(super) answered: Vec<Want>,
+    /// Whether the last of these ranges is only a part of the one that was asked for.
+    pub(super) has_cuts: bool,
+}
+
+impl FetchedPage {
+    pub(super) fn partly_answered(&self) -> Option<&Want> {
+        self.answered.last().filter(|_| self.has_cuts)
+    }
+
+    /// The key below which the page's messages lie.
+    fn end(&self) -> Key {
+        self.answered.first().map_or(Key::last_of(Timestamp::MAX), Want::end)
+    }
+
+    fn cost(&self) -> usize {
+        self.messages.len() + ANSWER_COST
+    }
+}
+
+#[derive(Debug, Default)]
+pub(super) struct WaitingPages {
+    /// The newest page is the last.
+    pages: Vec<FetchedPage>,
+    /// The cost of these pages.
+    bytes: usize,
+    /// How many bytes of new messages the peer has delivered in this session.
+    earned: usize,
+}
+
+impl WaitingPages {
+    pub(super) fn add(&mut self, page: FetchedPage) {
+        self.bytes += page.cost();
+        let place = self.pages.partition_point(|other| other.end() < page.end());
+        self.pages.insert(place, page);
+    }
+
+    pub(super) fn take_newest(&mut self) -> Option<FetchedPage> {
+        let page = self.pages.pop()?;
+        self.bytes -= page.cost();
+        Some(page)
+    }
+
+    pub(super) fn newest_end(&self) -> Option<Key> {
+        self.pages.last().map(FetchedPage::end)
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.pages.is_empty()
+    }
+
+    pub(super) fn bytes(&self) -> usize {
+        self.bytes
+    }
+
+    pub(super) fn earn(&mut self, bytes: usize) {
+        self.earned = self.earned.saturating_add(bytes);
+    }
+
+    /// A peer is charged for a page only when it is merged. So one full page may wait, and beyond that only as much as
+    /// the peer has earned.
+    pub(super) fn exceed_allowance(&self) -> bool {
+        self.bytes > self.earned.saturating_add(MAX_PAGE + ANSWER_COST)
+    }
+
+    /// The pieces that must be fetched again if these pages are never merged.
+    pub(super) fn pieces(&self, upper: Timestamp) -> impl Iterator<Item = Piece> {
+        let answered = self.pages.iter().flat_map(|page| &page.answered);
+        let pieces = answered.filter_map(move |want| as_piece(&want.range, upper));
+        pieces.filter(|piece| piece.from < piece.below)
+    }
+}

@@ -1,0 +1,115 @@
+//! Merging fetched pages newest first, although they arrive in any order.
+//!
+//! An edit or a deletion is newer than the message that it is about. If that message were merged first, users would read
+//! a text that its author has taken back. So a page is *early*, and waits, while anything newer is still to be fetched.
+//!
+//! This order gives way to the limits on memory and time. The pages that still wait when their session ends are fetched
+//! again, like those that were on their way.
+
+use crate::{
+    Key,
+    sync::{
+        Peer, Replica,
+        pages::FetchedPage,
+        session::{Abort, SessionRequest},
+        window::MAX_WINDOW,
+    },
+};
+
+/// How many bytes of pages may wait, over all peers: as many as may be in flight.
+const MAX_WAITING: usize = MAX_WINDOW;
+
+impl Replica {
+    /// Keeps a page until [`Self::merge_due_pages`] merges it.
+    pub(super) fn queue_page(&mut self, peer: &Peer, page: FetchedPage) -> Result<(), Abort> {
+        if page.messages.is_empty() {
+            return self.merge_page(peer, &page);
+        }
+        self.with_session(peer, |session, _| {
+            session.pages.add(page);
+            Ok(())
+        })
+    }
+
+    /// Merges the pages that are not early, and those for which there is no space.
+    pub(super) fn merge_due_pages(&mut self) {
+        while let Some(peer) = self.peer_with_due_page() {
+            self.merge_newest_page(&peer);
+        }
+    }
+
+    /// Merges all waiting pages of a peer, however early they are.
+    pub(super) fn merge_pages_of(&mut self, peer: &Peer) {
+        while self.session(peer).is_some_and(|session| !session.pages.is_empty()) {
+            self.merge_newest_page(peer);
+        }
+    }
+
+    pub(super) fn has_waiting_pages(&self) -> bool {
+        let Some(transfer) = &self.asking.transfer else { return false };
+        transfer.peers().iter().filter_map(|peer| self.session(peer)).any(|session| !session.pages.is_empty())
+    }
+
+    pub(super) fn has_due_page(&self) -> bool {
+        self.peer_with_due_page().is_some()
+    }
+
+    fn peer_with_due_page(&self) -> Option<Peer> {
+        let mut newest: Option<(Key, Peer)> = None;
+        let mut waiting_bytes = 0;
+        for peer in self.asking.transfer.as_ref()?.peers() {
+            let Some(session) = self.session(&peer) else { continue };
+            let Some(end) = session.pages.newest_end() else { continue };
+            if session.pages.exceed_allowance() {
+                return Some(peer);
+            }
+            waiting_bytes += session.pages.bytes();
+            newest = newest.max(Some((end, peer)));
+        }
+        let (end, peer) = newest?;
+        let is_early = self.newest_open_start().is_some_and(|start| start >= end);
+        let is_due = !is_early || waiting_bytes > MAX_WAITING;
+        is_due.then_some(peer)
+    }
+
+    /// Where the newest range begins that the transfer has yet to fetch or to search.
+    fn newest_open_start(&self) -> Option<Key> {
+        let requested = self.asking.in_flight.of_sessions().filter_map(SessionRequest::fetched_start).max();
+        let unrequested = self.asking.transfer.as_ref()?.piece_starts().max();
+        requested.max(unrequested).max(self.newest_leader_only_start())
+    }
+
+    /// The same for the ranges and regions that are no pieces.
+    fn newest_leader_only_start(&self) -> Option<Key> {
+        let leader = self.session(&self.asking.transfer.as_ref()?.leader)?;
+        let requested = self.asking.in_flight.of_sessions().filter_map(SessionRequest::leader_only_start).max();
+        requested.max(leader.newest_unrequested_start())
+    }
+
+    /// Whether to ask the peer for the next piece. If its pages already wait for ranges that only the leader fetches,
+    /// further ones would only take the link from these.
+    pub(super) fn is_piece_wanted_from(&self, peer: &Peer) -> bool {
+        let newest_piece = self.asking.transfer.as_ref().and_then(|transfer| transfer.piece_starts().max());
+        let has_early_pages = self.session(peer).is_some_and(|session| !session.pages.is_empty());
+        let would_run_ahead = has_early_pages && self.newest_leader_only_start() > newest_piece;
+        newest_piece.is_some() && !would_run_ahead
+    }
+
+    fn merge_newest_page(&mut self, peer: &Peer) {
+        let session = self.peers.get_mut(peer).and_then(|state| state.session.as_mut());
+        let Some(page) = session.and_then(|session| session.pages.take_newest()) else { return };
+        if let Err(abort) = self.merge_page(peer, &page) {
+            self.abort(peer, abort);
+        }
+    }
+
+    fn merge_page(&mut self, peer: &Peer, page: &FetchedPage) -> Result<(), Abort> {
+        self.take_page(peer, &page.messages, &page.answered)?;
+        self.with_session(peer, |session, room| {
+            if let Some(partial) = page.partly_answered() {
+                session.ask_what_peer_lacks(room, partial);
+            }
+            Ok(())
+        })
+    }
+}
