@@ -1,8 +1,11 @@
 //! Catching up and chatting on a link of little bandwidth. `examples/figures` measures the speed.
 
 use distchat_tests::{
-    PATIENCE,
-    helpers::wait::{settle, wait_reported},
+    Launch, PATIENCE,
+    helpers::{
+        command::{assert_has, command},
+        wait::{settle, wait_reported},
+    },
     is, is_message, skip,
 };
 
@@ -39,4 +42,57 @@ fn slow_link_catches_up_without_waste_while_people_chat() {
         let trouble = |event: &serde_json::Value| is(event, "error") || event["state"] == "disconnected";
         assert!(!chat.events().iter().any(|event| trouble(event)), "{}", chat.report());
     }
+}
+
+/// Runs a command that must succeed, and returns what it says on stderr.
+fn warnings(launch: &Launch, words: &[&str], input: &str) -> String {
+    let finished = command(launch, words).plain().run(input.as_bytes());
+    assert_eq!(finished.code, Some(0), "{words:?}: {:?}", finished.stderr);
+    finished.stderr.join("\n")
+}
+
+fn long_lines() -> String {
+    (0..MESSAGES).map(|n| format!("{n:.<1000}\n")).collect()
+}
+
+#[test]
+#[ignore = "slow"]
+fn reading_a_partial_history_warns() {
+    const PARTIAL: &str = "some messages of general are missing, and nobody online has them";
+    let Some(lan) = skip::lan_or_skip(3) else { return };
+    let ann = lan.host(0).chat("ann");
+    warnings(&ann, &["--linger", "0", "send", "general", "--lines"], &long_lines());
+    let _link = lan.slow_link(0, KILOBITS, 0);
+    let mut ann = ann.start();
+    let bob = lan.host(1).chat("bob").start();
+    bob.wait_text(&format!("{:.<1000}", MESSAGES - 30));
+    for reading in [["history", "general"], ["search", "999"]] {
+        assert_has(&warnings(bob.launch(), &reading, ""), "general is still catching up");
+    }
+
+    ann.kill9();
+    let cy = lan.host(2).chat("cy");
+    let sync = ["--linger", "60", "history", "general", "--sync"];
+    assert_has(&warnings(&cy, &sync, ""), PARTIAL);
+
+    ann.restart();
+    settle(&[&ann, &bob]);
+    let said = warnings(&cy, &sync, "");
+    assert!(!said.contains("missing"), "{said}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn leaving_before_a_peer_has_all_messages_warns() {
+    const CUT_SHORT: &str = "not all your messages have reached the others in general";
+    let Some(lan) = skip::lan_or_skip(2) else { return };
+    let _link = lan.slow_link(0, KILOBITS, 0);
+    let _bob = lan.host(1).chat("bob").start();
+    let ann = lan.host(0).chat("ann");
+    let said = warnings(&ann, &["--linger", "60", "send", "general", "hello"], "");
+    assert!(!said.contains(CUT_SHORT), "{said}");
+
+    assert_has(&warnings(&ann, &["--linger", "8", "send", "general", "--lines"], &long_lines()), CUT_SHORT);
+    let line_mode = ["--linger", "8", "--room", "general"];
+    assert_has(&warnings(&ann, &line_mode, &long_lines()), CUT_SHORT);
 }

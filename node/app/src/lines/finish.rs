@@ -5,9 +5,10 @@ use std::time::Duration;
 use distchat_client::base::stdio::output::OutputClosed;
 use distchat_client::execute::outbox::Outbox;
 use distchat_client::features::files::deposit::{self, words};
+use distchat_client::features::handover;
 use distchat_client::model::report::Report;
-use distchat_client::rpc::Notification;
 use distchat_client::rpc::exit::Failure;
+use distchat_client::rpc::{Notification, Room};
 use distchat_node::{Event, Update};
 use futures::FutureExt;
 use tokio::time::Instant;
@@ -25,6 +26,7 @@ impl Session {
     /// Stops the node, and shows the remaining output.
     pub(super) async fn finish(mut self, stop: StopReason) -> Result<(), Failure> {
         let hurried = matches!(stop, StopReason::Signal);
+        let has_lingered = matches!(stop, StopReason::Done);
         let mut has_reader = !matches!(stop, StopReason::Closed(_));
         let mut result = match stop {
             StopReason::Done => match self.unsent_exit_code {
@@ -47,6 +49,9 @@ impl Session {
             self.say_released(&contacts);
         }
 
+        if has_lingered {
+            self.warn_of_undelivered().await;
+        }
         for status in deposit::left_behind(&self.node).await {
             self.printer.say(&Report::Notice(words::parting_warning(&status)));
         }
@@ -98,5 +103,14 @@ impl Session {
             }
         }
         result
+    }
+
+    async fn warn_of_undelivered(&mut self) {
+        for info in self.node.rooms() {
+            let room = Room::new(self.node.clone(), info.name);
+            if let Some(warning) = handover::cut_short_warning(&room, self.options.linger).await {
+                self.printer.say(&Report::Notice(warning));
+            }
+        }
     }
 }

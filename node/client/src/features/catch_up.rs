@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use distchat_node::{RoomName, RoomState, SyncState};
+use distchat_node::{RoomInfo, RoomName, RoomState, SyncState};
 use tokio::time::{Instant, sleep};
 
 use crate::features::hall;
-use crate::features::private::via::mailbox;
-use crate::rpc::{Client, Problem};
+use crate::features::private::via::{gaps, mailbox};
+use crate::rpc::{Client, Problem, Room};
 
 /// How often the room's state is checked.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -17,6 +17,8 @@ const SETTLE_TIME: Duration = Duration::from_millis(500);
 const DISCOVERY_TIME: Duration = Duration::from_secs(2);
 /// How long a sync with peers may make no progress.
 const STUCK_AFTER: Duration = Duration::from_secs(60);
+/// Up to this many messages arrive so soon that people are not told of catching up.
+pub const MIN_REPORTED_BACKLOG: u64 = 50;
 
 /// How long to wait for the first peer of a room.
 #[derive(Clone, Copy, Debug)]
@@ -121,4 +123,20 @@ fn failure(name: &RoomName, why: &str) -> String {
 /// Returns the problem of a room that was read although [`wait`] had failed for this reason.
 pub fn behind(why: String) -> Problem {
     Problem::new("unconfirmed", format!("{why}: newer messages may be missing"))
+}
+
+/// Returns a warning if a room that has caught up still lacks messages that others refer to.
+///
+/// That is no failure of [`wait`]: their only holder may never come back.
+pub(crate) async fn partial_history_warning(room: &Room) -> Result<Option<String>, Problem> {
+    let is_partial = room.fingerprint().await?.missing > 0;
+    let name = room.name();
+    Ok(is_partial.then(|| format!("some messages of {name} are missing, and nobody online has them: {}", gaps::REMEDY)))
+}
+
+/// Returns a warning if a room is in the middle of a long catch-up.
+pub(crate) fn backlog_warning(room: &RoomInfo) -> Option<String> {
+    let SyncState::CatchingUp { held, of } = room.sync else { return None };
+    let is_long = of.saturating_sub(held) > MIN_REPORTED_BACKLOG;
+    is_long.then(|| format!("{} is still catching up ({held} of {of}), so messages may be missing", room.name))
 }

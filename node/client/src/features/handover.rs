@@ -5,7 +5,7 @@ use std::time::Duration;
 use distchat_node::{RoomInfo, RoomName, RoomRelay};
 
 use super::private::via::mailbox;
-use crate::rpc::{Client, Room};
+use crate::rpc::{Client, MEMBERS, Room};
 
 /// How often to check whether the messages have reached somebody.
 const DELIVERY_POLL: Duration = Duration::from_millis(50);
@@ -35,6 +35,31 @@ pub async fn linger(node: Client, time: Duration, keeper: Keeper) {
     };
     // A timeout is no error: the messages are on disk, and are sent when this profile runs again.
     let _ = tokio::time::timeout(time, handing_over(&node, time, delivered)).await;
+}
+
+/// Returns a warning if [`linger`] has ended after `time` while somebody who is in the room lacks messages written here.
+///
+/// With nobody there, it is plain that the messages wait. And a `time` of zero asks not to deliver them now.
+pub async fn cut_short_warning(room: &Room, time: Duration) -> Option<String> {
+    let node = room.client();
+    let name = room.name();
+    let has_peers = node.room_info(name).is_some_and(|info| info.peers > 0);
+    if node.is_attached() || time.is_zero() || !has_peers {
+        return None;
+    }
+    let is_delivered = room.delivered().await.ok()?;
+    if is_delivered {
+        return None;
+    }
+    // A peer may be another device of the user, whose receipts do not count.
+    let members = room.members(MEMBERS).await.ok()?;
+    let is_somebody_there = members.iter().any(|member| member.online && !member.own);
+    let is_at_relay = mailbox::of(node, name).await.iter().any(|relay| relay.is_deposited);
+    let warning = format!(
+        "not all your messages have reached the others in {name}: the rest follow when you are online there again; a \
+         longer --linger waits for that"
+    );
+    (is_somebody_there && !is_at_relay).then_some(warning)
 }
 
 /// Awaits `waiting`, which the caller limits to `time`.

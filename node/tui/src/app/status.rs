@@ -4,6 +4,7 @@ use distchat_client::base::clock;
 use distchat_client::base::escape::visible;
 use distchat_client::base::room_kind::RoomKind;
 use distchat_client::execute::profile;
+use distchat_client::features::catch_up::MIN_REPORTED_BACKLOG;
 use distchat_client::features::nearby;
 use distchat_client::features::private::report::trust;
 use distchat_client::model::report;
@@ -15,8 +16,6 @@ use super::{App, room_labels};
 use crate::room::RoomView;
 use crate::theme::Theme;
 
-/// If fewer messages than this are still to come, the bar does not mention them.
-const MIN_REPORTED_BACKLOG: u64 = 50;
 /// How many columns the name of another room may take.
 const OTHER_ROOM_WIDTH: usize = 16;
 /// How many of the joined rooms that are not open are named.
@@ -153,8 +152,10 @@ fn room_state(room: &RoomView, typists: Option<String>, theme: &Theme, say: &mut
             say("in sync".to_owned(), theme.good);
         }
     }
-    if info.missing > 0 {
-        say(format!("{} missing", thousands(info.missing)), theme.warning);
+    // A catch-up is about to fill the holes.
+    let is_catching_up = matches!(info.sync, SyncState::CatchingUp { .. });
+    if info.missing > 0 && !is_catching_up {
+        say(format!("at least {} missing", thousands(info.missing)), theme.warning);
     }
     if let Some(typists) = typists {
         say(typists, plain);

@@ -780,3 +780,15 @@ fn authors_with_the_same_nick_are_told_apart() {
     scene.shows(&format!("≈аna#{:.4}", who(5).short()));
     scene.shows("bob │ not yet");
 }
+
+#[test]
+fn status_bar_reports_holes_once_no_catch_up_fills_them() {
+    let mut scene = Scene::new(80, 16);
+    scene.missing = 3;
+    scene.sync = SyncState::CatchingUp { held: 100, of: 900 };
+    scene.draw();
+    scene.shows_not("missing");
+    scene.sync = SyncState::InSync;
+    scene.draw();
+    scene.shows("at least 3 missing");
+}

@@ -33,7 +33,7 @@ pub(super) async fn deliver(run: &mut Run, delivery: DeliveryWait) -> Result<(),
         if room.name().is_conversation() {
             locate_direct_message(run, &room, last).await?;
         } else if !is_at_relay {
-            warn_if_private_and_undelivered(run, &room).await?;
+            warn_if_undelivered(run, &room).await?;
         }
     }
     if delivery.is_new_room && !room.name().is_alias() {
@@ -185,10 +185,19 @@ pub(super) async fn hand_over_invitations(run: &mut Run, invited: &[AuthorId]) -
     Ok(())
 }
 
+async fn warn_if_undelivered(run: &mut Run, room: &Room) -> Result<(), Problem> {
+    if let Some(private) = PrivateRoom::find(room.client(), room.name()).await? {
+        return warn_if_private_and_undelivered(run, room, private).await;
+    }
+    let lingered = run.policy().waiting.for_members();
+    let warning = handover::cut_short_warning(room, lingered).await;
+    run.notices(warning).await;
+    Ok(())
+}
+
 /// Says so if the node has the only copy, and cannot deliver it now. Colleagues outside of a private room cannot pass its messages on.
-async fn warn_if_private_and_undelivered(run: &mut Run, room: &Room) -> Result<(), Problem> {
+async fn warn_if_private_and_undelivered(run: &mut Run, room: &Room, private: PrivateRoom) -> Result<(), Problem> {
     let node = room.client();
-    let Some(private) = PrivateRoom::find(node, room.name()).await? else { return Ok(()) };
     let others = private.others(node.author());
     let mut is_on_its_way = false;
     if node.is_attached() {

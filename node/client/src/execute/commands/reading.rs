@@ -54,6 +54,9 @@ pub(super) async fn read(run: &mut Run, listing: Listing, sync: bool) -> Result<
     if !sync && let Some(why) = absence {
         run.notice(format!("{why}, so newer messages may be missing: --sync fetches them first")).await;
     }
+    if !sync {
+        mention_backlogs(run, std::slice::from_ref(room.name())).await;
+    }
     Box::pin(report_gaps(run, &room, &listing, sync)).await?;
     if room.name().is_conversation() {
         point_to_old_key(run).await;
@@ -94,15 +97,23 @@ async fn visit_in_sync(run: &mut Run) -> Result<Room, Problem> {
     Ok(room)
 }
 
-/// Says which days a room may lack. With `sync`, the command fails if it lists a time that a long absence has cost.
+/// Says which days a room may lack. With `sync`, the command fails if it lists a time that a long absence has cost, and
+/// warns if other messages are known to be missing.
 async fn report_gaps(run: &mut Run, room: &Room, listing: &Listing, sync: bool) -> Result<(), Problem> {
     let node = run.node();
     if sync {
         gaps::settle(&node, room.name()).await?;
     }
     let open = gaps::of(&node, room.name()).await?;
-    let Some(notice) = gaps::notice(&open) else { return Ok(()) };
-    if sync && run.outcome.behind.is_none() {
+    let has_caught_up = sync && run.outcome.behind.is_none();
+    let Some(notice) = gaps::notice(&open) else {
+        if has_caught_up {
+            let warning = catch_up::partial_history_warning(room).await?;
+            run.notices(warning).await;
+        }
+        return Ok(());
+    };
+    if has_caught_up {
         let listed = listed_times(room, listing, run.policy().is_for_people()).await?;
         for gap in open.iter().filter(|gap| gap.is_long_absence) {
             let from_ms = listed.start.max(gap.from_ms.unwrap_or(0));
@@ -166,6 +177,17 @@ pub(super) async fn mention_gaps(run: &mut Run, rooms: &[RoomName]) -> Result<()
     Ok(())
 }
 
+/// Says which of these rooms are still catching up. An empty list stands for all rooms.
+async fn mention_backlogs(run: &mut Run, names: &[RoomName]) {
+    if run.context.guest.is_some() {
+        return;
+    }
+    let mut rooms = run.node().rooms();
+    rooms.retain(|room| names.is_empty() || names.contains(&room.name));
+    let warnings: Vec<String> = rooms.iter().filter_map(catch_up::backlog_warning).collect();
+    run.notices(warnings).await;
+}
+
 async fn print_history(run: &mut Run, room: Room, history: &HistorySelection) -> Result<(), Problem> {
     let room = room.with_earlier(history.with_earlier || run.policy().is_for_people());
     let until = history.until.map(Moment::place);
@@ -210,6 +232,7 @@ pub(super) async fn search(run: &mut Run, words: String) -> Result<(), Problem> 
     let found = search::run(&run.node(), &words).await?;
     run.tell(Report::Found(found)).await;
     point_to_old_key(run).await;
+    mention_backlogs(run, &[]).await;
     Box::pin(mention_gaps(run, &[])).await?;
     Ok(())
 }
@@ -234,6 +257,7 @@ pub(super) async fn find(run: &mut Run, query: Query, newest: usize) -> Result<(
     if query.rooms.is_empty() || query.rooms.iter().any(|room| room.is_conversation()) {
         point_to_old_key(run).await;
     }
+    mention_backlogs(run, &query.rooms).await;
     Box::pin(mention_gaps(run, &query.rooms)).await?;
     match hits {
         0 if is_complete => Err(Problem::already_told("nothing-found")),

@@ -398,7 +398,7 @@ impl TextView {
         if missing == 0 {
             lines.push(notice(&format!("{room}: nothing is missing any more")));
         } else {
-            lines.push(notice(&format!("{room}: {} still missing", count(missing, "message"))));
+            lines.push(notice(&format!("{room}: at least {} still missing", count(missing, "message"))));
         }
     }
 

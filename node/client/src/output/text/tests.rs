@@ -162,7 +162,7 @@ fn missing_count_is_shown_when_it_changes() {
     let mut view = view();
     let missing = |missing| Report::Missing { room: room_name("general"), missing };
     assert!(shown(&mut view, missing(0)).is_empty());
-    assert_eq!(shown(&mut view, missing(3)), ["| * general: 3 messages still missing"]);
+    assert_eq!(shown(&mut view, missing(3)), ["| * general: at least 3 messages still missing"]);
     assert!(shown(&mut view, missing(3)).is_empty());
     assert_eq!(shown(&mut view, missing(0)), ["| * general: nothing is missing any more"]);
 }
