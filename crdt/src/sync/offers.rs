@@ -31,7 +31,8 @@ struct Uptake {
 pub(super) struct Offers {
     ranges: VecDeque<OfferRange>,
     in_flight: usize,
-    /// Whether an offer is being read from the store. The next waits, because what does not fit into this one is newer.
+    /// Whether an offer is being read from the store. The next one waits, because the keys that do not fit into this one
+    /// must be offered first.
     is_reading: bool,
     has_sent_any: bool,
     unjudged: Uptake,
@@ -99,12 +100,12 @@ impl Offers {
     }
 
     /// Ends the reading of an offer, and puts back the keys that did not fit into it, for the next one.
-    pub(super) fn on_read(&mut self, keys: &[Key]) {
+    pub(super) fn on_read(&mut self, left_over: &[Key]) {
         self.is_reading = false;
         if self.is_stopped {
             return;
         }
-        for key in keys.iter().rev() {
+        for key in left_over.iter().rev() {
             self.ranges.push_front(OfferRange { from: *key, below: key.next() });
         }
     }

@@ -1,7 +1,6 @@
 //! The pages that a session has fetched, and that wait to be merged.
 
 use super::{
-    MAX_PAGE,
     replica::transfer::{Piece, as_piece},
     session::ANSWER_COST,
     want::Want,
@@ -28,8 +27,10 @@ impl FetchedPage {
         self.answered.first().map_or(Key::last_of(Timestamp::MAX), Want::end)
     }
 
+    /// The memory that the page takes, in bytes.
     fn cost(&self) -> usize {
-        self.messages.len() + ANSWER_COST
+        let of_ranges: usize = self.answered.iter().map(Want::size).sum();
+        self.messages.len() + of_ranges + ANSWER_COST
     }
 }
 
@@ -39,7 +40,7 @@ pub(super) struct WaitingPages {
     pages: Vec<FetchedPage>,
     /// The cost of these pages.
     bytes: usize,
-    /// How many bytes of new messages the peer has delivered in this session.
+    /// The credit for the new messages that the peer has delivered in this session, in bytes.
     earned: usize,
 }
 
@@ -72,10 +73,14 @@ impl WaitingPages {
         self.earned = self.earned.saturating_add(bytes);
     }
 
-    /// A peer is charged for a page only when it is merged. So one full page may wait, and beyond that only as much as
-    /// the peer has earned.
-    pub(super) fn exceed_allowance(&self) -> bool {
-        self.bytes > self.earned.saturating_add(MAX_PAGE + ANSWER_COST)
+    /// A peer is charged for a page when it is merged. Until then, it owes what its credit does not cover.
+    pub(super) fn debt(&self) -> usize {
+        self.bytes.saturating_sub(self.earned)
+    }
+
+    /// Where the newest range of each page begins.
+    pub(super) fn starts(&self) -> impl Iterator<Item = Key> {
+        self.pages.iter().filter_map(|page| page.answered.first()).map(Want::start)
     }
 
     /// The pieces that must be fetched again if these pages are never merged.

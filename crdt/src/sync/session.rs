@@ -132,22 +132,18 @@ pub(super) enum SessionRequest {
 }
 
 impl SessionRequest {
-    /// Where the newest range begins that the request fetches.
-    pub(super) fn fetched_start(&self) -> Option<Key> {
+    /// Where each region of the request begins, or its newest range. Nothing else lies between its ranges.
+    pub(super) fn starts(&self) -> Vec<Key> {
         match self {
-            Self::Fetch(wants) => wants.first().map(Want::start),
-            Self::Piece(piece) => Some(piece.from),
-            Self::Hello | Self::Nodes(_) | Self::Offer(_) => None,
+            Self::Fetch(wants) => wants.iter().take(1).map(Want::start).collect(),
+            Self::Piece(piece) => vec![piece.from],
+            Self::Nodes(regions) => regions.iter().map(Prefix::first).collect(),
+            Self::Hello | Self::Offer(_) => Vec::new(),
         }
     }
 
-    /// Where the newest range or region of the request begins, unless it is a piece, which any peer could deliver.
-    pub(super) fn leader_only_start(&self) -> Option<Key> {
-        match self {
-            Self::Fetch(wants) => wants.first().map(Want::start),
-            Self::Nodes(regions) => regions.first().map(Prefix::first),
-            Self::Hello | Self::Piece(_) | Self::Offer(_) => None,
-        }
+    pub(super) fn is_piece(&self) -> bool {
+        matches!(self, Self::Piece(_))
     }
 }
 
@@ -241,6 +237,11 @@ impl Session {
         self.compared = (count, root);
         self.newest_at_hello = room.index().last_to(&last_key(upper));
         (self.hello_count <= MAX_HELLOS).then_some(RoomHello { handle: self.handle, upper, count, root })
+    }
+
+    /// The peer's debt, with that for its waiting pages.
+    pub(super) fn whole_debt(&self) -> usize {
+        self.debt + self.pages.debt()
     }
 
     /// Whether the session has sent only its first hello.
@@ -364,16 +365,18 @@ impl Session {
     /// Returns the next request for a page of at most `limit` bytes. Ranges that the page does not reach are asked for
     /// again, so a short page gets a short request.
     ///
-    /// A page is merged as a whole. So the request ends where a range that another one fetches would come in between.
-    /// `other_starts` are the starts of those ranges.
+    /// A page is merged as a whole, so one request must not cover ranges on both sides of another open range or region.
+    /// `other_starts` are the starts of those that this session does not keep itself.
     pub(super) fn next_fetch(
         &mut self,
         room: &Room,
         limit: usize,
-        other_starts: impl Iterator<Item = Key>,
+        other_starts: &[Key],
     ) -> Option<(SessionRequest, Request)> {
         let (&(newest_start, _), _) = self.wants.last_key_value()?;
-        let next_other_start = other_starts.filter(|start| *start < newest_start).max();
+        let next_region_start = self.regions.range(..newest_start).next_back().map(|(first, _)| first);
+        let older_starts = other_starts.iter().filter(|start| **start < newest_start);
+        let next_other_start = older_starts.chain(next_region_start).max().copied();
         let mut asked: Vec<Want> = Vec::new();
         let mut listed_bytes = 0;
         // The lists of a request may be a sixteenth as long as its page.
@@ -605,7 +608,7 @@ impl Session {
         self.debt = debt_after(self.debt, bytes, gain);
         self.unvouched_bytes += gain.unvouched_bytes;
         self.received += gain.messages as u64;
-        self.pages.earn(gain.bytes);
+        self.pages.earn(gain.bytes * CREDIT_PER_NEW_BYTE);
         self.note_progress(now, gain);
         if exceeds_debt_limit(self.debt) { Err(Abort::Fruitless) } else { Ok(()) }
     }

@@ -35,6 +35,12 @@ impl Want {
         Self { range, excepted: Vec::new() }
     }
 
+    /// The memory that this takes, in bytes.
+    pub(super) fn size(&self) -> usize {
+        let (Filter::Except(list) | Filter::Only(list)) = &self.range.filter;
+        size_of::<Self>() + list.len() + size_of_val(self.excepted.as_slice())
+    }
+
     /// The first key of the range.
     pub(super) fn start(&self) -> Key {
         self.piece(Timestamp::MAX).from

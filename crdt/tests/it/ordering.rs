@@ -1,10 +1,10 @@
 //! A replica that catches up merges no message before a newer one, which may be its deletion.
 
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 use distchat_crdt::{
     Key, Keypair, Message,
-    sync::{Blob, List, MAX_PAGE, Page, Request, Response},
+    sync::{Blob, List, MAX_PAGE, Page, Refusal, Request, Response},
 };
 
 use crate::{liars::talk, world::World};
@@ -31,15 +31,20 @@ fn joiner_and(holders: usize, history: &[Message], byte_time: Duration) -> World
 /// Runs until host 0 holds `wanted` of these messages. Fails if those that it holds are ever not the newest ones.
 #[track_caller]
 fn fetch_in_order(world: &mut World, missed: &[Message], wanted: usize, case: &str) {
-    let keys: Vec<Key> = missed.iter().map(Message::key).collect();
+    let mut unfetched: BTreeSet<Key> = missed.iter().map(Message::key).collect();
+    let mut oldest_fetched = None;
+    let mut checked = 0;
     for _ in 0..100_000 {
-        let index = world.hosts[0].replica.room().index();
-        let held_from = |key: &Key| (index.rank(&keys[keys.len() - 1].next()) - index.rank(key)) as usize;
-        let held = held_from(&keys[0]);
-        if held > 0 {
-            assert_eq!(held_from(&keys[keys.len() - held]), held, "{case}: an older message has come first");
+        let stored = &world.hosts[0].stored;
+        for key in stored[checked..].iter().map(Message::key) {
+            if unfetched.remove(&key) {
+                oldest_fetched = Some(key.min(oldest_fetched.unwrap_or(key)));
+            }
         }
-        if held >= wanted {
+        checked = stored.len();
+        let overtaken = oldest_fetched.map_or(0, |oldest| unfetched.range(oldest..).count());
+        assert_eq!(overtaken, 0, "{case}: an older message has come first");
+        if missed.len() - unfetched.len() >= wanted {
             return;
         }
         world.run_for(Duration::from_millis(1));
@@ -80,20 +85,41 @@ fn history_is_merged_newest_first() {
 }
 
 #[test]
+fn own_messages_amid_the_missed_ones_do_not_break_the_order() {
+    let history = history();
+    let (held, missed) = history.split_at(2000);
+    for holders in [1, 3] {
+        for seconds_ago in [10, 100, 300, 3000] {
+            let case = format!("{holders} holders, written {seconds_ago} s ago");
+            let mut world = joiner_and(holders, &history, SLOW);
+            world.give(0, held);
+            world.give(0, &talk(&Keypair::from_seed([71; 32]), seconds_ago)[..3]);
+            world.connect_all();
+            fetch_in_order(&mut world, missed, missed.len(), &case);
+        }
+    }
+}
+
+#[test]
 fn order_outlasts_the_loss_of_each_source() {
     let history = history();
     for order_of_losses in [[1, 2, 3], [3, 1, 2], [2, 3, 1]] {
-        let case = format!("losses {order_of_losses:?}");
-        let mut world = joiner_and(3, &history, SLOW);
-        world.connect_all();
-        for (earlier_losses, source) in order_of_losses.into_iter().enumerate() {
-            fetch_in_order(&mut world, &history, 2000 * (earlier_losses + 1), &case);
-            world.cut(0, source);
+        for held_before in [0, 2000] {
+            let case = format!("losses {order_of_losses:?}, {held_before} held");
+            let (held, missed) = history.split_at(held_before);
+            let mut world = joiner_and(3, &history, SLOW);
+            world.give(0, held);
+            world.say(0, "anybody here?");
+            world.connect_all();
+            for (earlier_losses, source) in order_of_losses.into_iter().enumerate() {
+                fetch_in_order(&mut world, missed, 1000 * (earlier_losses + 1), &case);
+                world.cut(0, source);
+            }
+            world.run_for(SECOND);
+            world.connect(0, 1);
+            fetch_in_order(&mut world, missed, missed.len(), &case);
+            world.assert_no_offences();
         }
-        world.run_for(SECOND);
-        world.connect(0, 1);
-        fetch_in_order(&mut world, &history, history.len(), &case);
-        world.assert_no_offences();
     }
 }
 
@@ -120,23 +146,34 @@ fn silent_helper_costs_only_time() {
     assert!(took > SECOND * 10, "the silent one was never asked");
 }
 
-/// The liar never gets on with the newest piece, so that its pages of the other pieces are early.
+/// The liar never gets on with the newest piece, so that its pages of the other pieces are early. It may also end each
+/// session before these are merged.
 #[test]
 fn early_pages_of_junk_are_charged_for() {
     let history = history();
-    let known = &history[history.len() - 1];
-    let junk = known.bytes().repeat(1000);
-    let mut newest_piece = None;
-    let mut world = joiner_and(1, &history, Duration::ZERO);
-    world.liars = vec![1];
-    world.falsify = Some(Box::new(move |request, response| {
-        let Request::Fetch(fetch) = request else { return response };
-        let is_newest = *newest_piece.get_or_insert_with(|| fetch.items[0].clone()) == fetch.items[0];
-        let messages = Blob::cut(if is_newest { junk[..junk.len() / 1000].to_vec() } else { junk.clone() });
-        Response::Page(Page { done: 0, messages, cuts: List::default(), lacks: Blob::default() })
-    }));
-    world.connect(0, 1);
-    world.run_for(SECOND * 30);
-    let served = served(&world);
-    assert!((MAX_PAGE..4 * MAX_PAGE).contains(&served), "{served} bytes");
+    for answers_before_busy in [5, usize::MAX] {
+        let known = history[history.len() - 1].bytes().to_vec();
+        let mut newest_piece = None;
+        let mut answers = 0;
+        let mut world = joiner_and(1, &history, Duration::ZERO);
+        world.liars = vec![1];
+        world.falsify = Some(Box::new(move |request, response| {
+            let Request::Fetch(fetch) = request else {
+                newest_piece = None;
+                answers = 0;
+                return response;
+            };
+            answers += 1;
+            if answers > answers_before_busy {
+                return Response::Refused(Refusal::Busy);
+            }
+            let is_newest = *newest_piece.get_or_insert_with(|| fetch.items[0].clone()) == fetch.items[0];
+            let messages = Blob::cut(known.repeat(if is_newest { 1 } else { 1000 }));
+            Response::Page(Page { done: 0, messages, cuts: List::default(), lacks: Blob::default() })
+        }));
+        world.connect(0, 1);
+        world.run_for(SECOND * 30);
+        let served = served(&world);
+        assert!((MAX_PAGE..4 * MAX_PAGE).contains(&served), "busy after {answers_before_busy}: {served} bytes");
+    }
 }

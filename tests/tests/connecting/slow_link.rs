@@ -58,13 +58,13 @@ fn long_lines() -> String {
 #[test]
 #[ignore = "slow"]
 fn reading_a_partial_history_warns() {
-    const PARTIAL: &str = "some messages of general are missing, and nobody online has them";
+    const PARTIAL: &str = "some messages of general are still missing";
     let Some(lan) = skip::lan_or_skip(3) else { return };
     let ann = lan.host(0).chat("ann");
     warnings(&ann, &["--linger", "0", "send", "general", "--lines"], &long_lines());
     let _link = lan.slow_link(0, KILOBITS, 0);
-    let mut ann = ann.start();
-    let bob = lan.host(1).chat("bob").start();
+    let mut ann = ann.room("general").start();
+    let bob = lan.host(1).chat("bob").room("general").start();
     bob.wait_text(&format!("{:.<1000}", MESSAGES - 30));
     for reading in [["history", "general"], ["search", "999"]] {
         assert_has(&warnings(bob.launch(), &reading, ""), "general is still catching up");
@@ -84,10 +84,10 @@ fn reading_a_partial_history_warns() {
 #[test]
 #[ignore = "slow"]
 fn leaving_before_a_peer_has_all_messages_warns() {
-    const CUT_SHORT: &str = "not all your messages have reached the others in general";
+    const CUT_SHORT: &str = "nobody in general has confirmed all your messages";
     let Some(lan) = skip::lan_or_skip(2) else { return };
     let _link = lan.slow_link(0, KILOBITS, 0);
-    let _bob = lan.host(1).chat("bob").start();
+    let _bob = lan.host(1).chat("bob").room("general").start();
     let ann = lan.host(0).chat("ann");
     let said = warnings(&ann, &["--linger", "60", "send", "general", "hello"], "");
     assert!(!said.contains(CUT_SHORT), "{said}");

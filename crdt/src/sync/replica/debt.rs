@@ -52,7 +52,7 @@ impl PeerState {
     /// Ends the session, and keeps the peer's debt.
     fn take_session(&mut self, now: Duration) -> Option<Session> {
         let session = self.session.take()?;
-        self.add_debt(now, session.debt);
+        self.add_debt(now, session.whole_debt());
         Some(session)
     }
 
@@ -111,6 +111,9 @@ impl Replica {
     }
 
     pub(super) fn end_session(&mut self, peer: &Peer) {
+        if self.is_leader(peer) {
+            self.dismiss_helpers_unless_they_can_lead();
+        }
         let session = self.peers.get_mut(peer).and_then(|state| state.take_session(self.now.mono));
         let cancelled =
             self.asking.in_flight.cancel(|asked, what| asked == peer && matches!(what, InFlight::Session(_)));

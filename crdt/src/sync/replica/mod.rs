@@ -57,8 +57,8 @@ pub struct ReplicaConfig {
 
 /// One room on one node, and its side of every exchange with peers. See [`crate::sync`].
 ///
-/// Memory use: the room itself, a bounded amount per peer, at most 6 MiB of fetched messages that wait for newer ones,
-/// and 8 MiB of messages on their way to the store. Beyond that the replica stops requesting more.
+/// Memory use: the room itself, a bounded amount per peer, and at most 6 MiB of fetched messages that wait for newer
+/// ones. While 8 MiB of messages are on their way to the store, the replica stops requesting more.
 pub struct Replica {
     room: Room,
     me: Peer,

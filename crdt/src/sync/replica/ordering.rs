@@ -11,7 +11,7 @@ use crate::{
     sync::{
         Peer, Replica,
         pages::FetchedPage,
-        session::{Abort, SessionRequest},
+        session::{Abort, SessionRequest, exceeds_debt_limit},
         window::MAX_WINDOW,
     },
 };
@@ -31,7 +31,7 @@ impl Replica {
         })
     }
 
-    /// Merges the pages that are not early, and those for which there is no space.
+    /// Merges the pages that are not early, as far as the store keeps up, and those that may wait no longer.
     pub(super) fn merge_due_pages(&mut self) {
         while let Some(peer) = self.peer_with_due_page() {
             self.merge_newest_page(&peer);
@@ -40,14 +40,18 @@ impl Replica {
 
     /// Merges all waiting pages of a peer, however early they are.
     pub(super) fn merge_pages_of(&mut self, peer: &Peer) {
-        while self.session(peer).is_some_and(|session| !session.pages.is_empty()) {
+        while self.has_waiting_pages(peer) {
             self.merge_newest_page(peer);
         }
     }
 
-    pub(super) fn has_waiting_pages(&self) -> bool {
+    pub(super) fn has_waiting_pages(&self, peer: &Peer) -> bool {
+        self.session(peer).is_some_and(|session| !session.pages.is_empty())
+    }
+
+    pub(super) fn is_any_page_waiting(&self) -> bool {
         let Some(transfer) = &self.asking.transfer else { return false };
-        transfer.peers().iter().filter_map(|peer| self.session(peer)).any(|session| !session.pages.is_empty())
+        transfer.peers().iter().any(|peer| self.has_waiting_pages(peer))
     }
 
     pub(super) fn has_due_page(&self) -> bool {
@@ -60,7 +64,7 @@ impl Replica {
         for peer in self.asking.transfer.as_ref()?.peers() {
             let Some(session) = self.session(&peer) else { continue };
             let Some(end) = session.pages.newest_end() else { continue };
-            if session.pages.exceed_allowance() {
+            if exceeds_debt_limit(session.whole_debt()) {
                 return Some(peer);
             }
             waiting_bytes += session.pages.bytes();
@@ -68,30 +72,42 @@ impl Replica {
         }
         let (end, peer) = newest?;
         let is_early = self.newest_open_start().is_some_and(|start| start >= end);
-        let is_due = !is_early || waiting_bytes > MAX_WAITING;
+        let is_ready = !is_early && !self.is_behind();
+        let is_due = is_ready || waiting_bytes > MAX_WAITING;
         is_due.then_some(peer)
     }
 
     /// Where the newest range begins that the transfer has yet to fetch or to search.
     fn newest_open_start(&self) -> Option<Key> {
-        let requested = self.asking.in_flight.of_sessions().filter_map(SessionRequest::fetched_start).max();
-        let unrequested = self.asking.transfer.as_ref()?.piece_starts().max();
-        requested.max(unrequested).max(self.newest_leader_only_start())
+        let transfer = self.asking.transfer.as_ref()?;
+        let requested = self.asking.in_flight.of_sessions().flat_map(SessionRequest::starts);
+        let newest_unrequested = self.session(&transfer.leader)?.newest_unrequested_start();
+        requested.chain(transfer.piece_starts()).chain(newest_unrequested).max()
     }
 
-    /// The same for the ranges and regions that are no pieces.
-    fn newest_leader_only_start(&self) -> Option<Key> {
+    /// Where the newest open range or region begins that is no piece, so that only the leader is asked about it.
+    pub(super) fn newest_leader_only_start(&self) -> Option<Key> {
         let leader = self.session(&self.asking.transfer.as_ref()?.leader)?;
-        let requested = self.asking.in_flight.of_sessions().filter_map(SessionRequest::leader_only_start).max();
-        requested.max(leader.newest_unrequested_start())
+        let requests = self.asking.in_flight.of_sessions().filter(|asked| !asked.is_piece());
+        requests.flat_map(SessionRequest::starts).chain(leader.newest_unrequested_start()).max()
+    }
+
+    /// Where the transfer's pieces, open requests and waiting pages begin.
+    pub(super) fn unmerged_starts(&self) -> Vec<Key> {
+        let Some(transfer) = &self.asking.transfer else { return Vec::new() };
+        let mut starts: Vec<Key> = transfer.piece_starts().collect();
+        starts.extend(self.asking.in_flight.of_sessions().flat_map(SessionRequest::starts));
+        for session in transfer.peers().iter().filter_map(|peer| self.session(peer)) {
+            starts.extend(session.pages.starts());
+        }
+        starts
     }
 
     /// Whether to ask the peer for the next piece. If its pages already wait for ranges that only the leader fetches,
-    /// further ones would only take the link from these.
+    /// further ones would only compete with those for bandwidth.
     pub(super) fn is_piece_wanted_from(&self, peer: &Peer) -> bool {
         let newest_piece = self.asking.transfer.as_ref().and_then(|transfer| transfer.piece_starts().max());
-        let has_early_pages = self.session(peer).is_some_and(|session| !session.pages.is_empty());
-        let would_run_ahead = has_early_pages && self.newest_leader_only_start() > newest_piece;
+        let would_run_ahead = self.has_waiting_pages(peer) && self.newest_leader_only_start() > newest_piece;
         newest_piece.is_some() && !would_run_ahead
     }
 

@@ -3,7 +3,8 @@
 //! One peer *leads* a transfer: the session with it determines what differs, and offers the messages that the leader
 //! lacks. What remains to be fetched in pages is divided into pieces, which any peer can deliver. Other peers in the
 //! room that are known to hold about as many messages *help*, each fetching one page after another. A helper that
-//! disconnects, or lacks the messages, gives its piece back. If the leader disconnects, a helper takes over. When no
+//! disconnects, or lacks the messages, gives its piece back. If the leader disconnects, and only pieces remain,
+//! a helper takes over. When no
 //! piece is left, the leader is asked whether anything still differs, so nothing depends on what the helpers say.
 //!
 //! Memory use is bounded: the pages in flight over all peers are limited, nothing more is requested while too many
@@ -198,7 +199,18 @@ impl Replica {
 
     /// Merges what the transfer has fetched, and sends its next requests, as far as the store keeps up.
     pub(super) fn advance_transfer(&mut self) {
-        self.merge_due_pages();
+        loop {
+            self.merge_due_pages();
+            self.ask_peers();
+            // Asking drops the ranges that others have delivered, and pages may have waited only for these.
+            if !self.has_due_page() {
+                break;
+            }
+        }
+        self.greet_leader_if_done();
+    }
+
+    fn ask_peers(&mut self) {
         let Some(transfer) = &self.asking.transfer else { return };
         let leader = transfer.leader.clone();
         self.ask_leader(&leader);
@@ -207,11 +219,6 @@ impl Replica {
         for helper in transfer.helpers.clone() {
             self.ask_helper(&helper);
         }
-        // Asking drops the ranges that others have delivered, and pages may have waited only for these.
-        if self.has_due_page() {
-            return self.advance_transfer();
-        }
-        self.greet_leader_if_done();
     }
 
     /// How many session requests are in flight to a peer.
@@ -271,7 +278,8 @@ impl Replica {
     /// Sends the leader as many requests as its window allows: fetches first, then offers, then questions about the tree.
     fn ask_leader(&mut self, peer: &Peer) {
         while self.may_ask(peer) {
-            let has_early_pages = self.has_waiting_pages();
+            let is_any_page_waiting = self.is_any_page_waiting();
+            let unmerged_starts = self.unmerged_starts();
             let is_piece_wanted = self.is_piece_wanted_from(peer);
             let Some(state) = self.peers.get_mut(peer) else { return };
             let page_limit = state.window.page_limit();
@@ -282,7 +290,7 @@ impl Replica {
 
             // A careful session goes strictly newest first, even if that means asking about the tree before fetching. So
             // does one whose pages wait for the newer ones.
-            let is_newest_first = session.careful || has_early_pages;
+            let is_newest_first = session.careful || is_any_page_waiting;
             let must_search_first = is_newest_first && session.is_newest_a_region(newest_piece);
             if must_search_first && let Some((asked, request)) = session.next_nodes(&self.room, page_limit) {
                 session.in_flight += 1;
@@ -299,10 +307,7 @@ impl Replica {
                 self.ask_piece(peer);
                 continue;
             }
-            let unrequested_starts = transfer.into_iter().flat_map(ActiveTransfer::piece_starts);
-            let requested_starts = self.asking.in_flight.of_sessions().filter_map(SessionRequest::fetched_start);
-            let other_starts = unrequested_starts.chain(requested_starts);
-            if let Some((asked, request)) = session.next_fetch(&self.room, page_limit, other_starts) {
+            if let Some((asked, request)) = session.next_fetch(&self.room, page_limit, &unmerged_starts) {
                 session.in_flight += 1;
                 self.ask(peer, InFlight::Session(asked), request);
                 continue;
@@ -425,6 +430,18 @@ impl Replica {
         }
     }
 
+    /// Ends the helpers' sessions if the leader leaves with open ranges that no helper could take over. Otherwise the
+    /// older pieces would overtake these.
+    pub(super) fn dismiss_helpers_unless_they_can_lead(&mut self) {
+        if self.newest_leader_only_start().is_none() {
+            return;
+        }
+        let Some(transfer) = &self.asking.transfer else { return };
+        for helper in transfer.helpers.clone() {
+            self.end_session(&helper);
+        }
+    }
+
     /// Takes a peer out of the transfer because its session is over. Its unfinished pieces go back, so that other peers
     /// are asked for them. If it was the leader, a helper takes over. `received` counts the new messages of its session.
     pub(super) fn leave_transfer(&mut self, peer: &Peer, received: u64, unfinished: Vec<Piece>) {
@@ -526,13 +543,24 @@ impl Replica {
             return;
         }
         for peer in peers {
-            // A leader is blamed for being stuck, but only merging shows whether its pages are of any use.
-            if self.is_stuck(&peer) && self.is_leader(&peer) {
-                self.merge_pages_of(&peer);
-            }
             if self.is_stuck(&peer) {
-                self.abort(&peer, Abort::Fruitless);
+                self.handle_stuck(&peer);
             }
+        }
+    }
+
+    /// A peer whose pages wait may not be to blame: none of them has been merged yet.
+    fn handle_stuck(&mut self, peer: &Peer) {
+        if self.is_leader(peer) {
+            // If its pages bring anything new, it is not stuck.
+            self.merge_pages_of(peer);
+        } else if self.has_waiting_pages(peer) {
+            self.end_session(peer);
+        }
+        if self.is_stuck(peer) {
+            self.abort(peer, Abort::Fruitless);
+        } else {
+            self.advance_transfer();
         }
     }
 

@@ -19,6 +19,8 @@ use super::{Session, StopReason, await_if_some};
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long the node may take to list the conversations.
 const CONTACTS_TIMEOUT: Duration = Duration::from_millis(500);
+/// How long the rooms may take to say who has the messages.
+const RECEIPTS_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long to wait for a slow reader after a signal has asked the program to end.
 const READER_TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -50,7 +52,8 @@ impl Session {
         }
 
         if has_lingered {
-            self.warn_of_undelivered().await;
+            // A room that does not answer must not keep the program from ending.
+            tokio::time::timeout(RECEIPTS_TIMEOUT, self.warn_of_undelivered()).await.ok();
         }
         for status in deposit::left_behind(&self.node).await {
             self.printer.say(&Report::Notice(words::parting_warning(&status)));

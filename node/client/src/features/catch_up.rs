@@ -128,10 +128,9 @@ pub fn behind(why: String) -> Problem {
 /// Returns a warning if a room that has caught up still lacks messages that others refer to.
 ///
 /// That is no failure of [`wait`]: their only holder may never come back.
-pub(crate) async fn partial_history_warning(room: &Room) -> Result<Option<String>, Problem> {
-    let is_partial = room.fingerprint().await?.missing > 0;
-    let name = room.name();
-    Ok(is_partial.then(|| format!("some messages of {name} are missing, and nobody online has them: {}", gaps::REMEDY)))
+pub(crate) async fn partial_history_warning(room: &Room) -> Option<String> {
+    let is_partial = room.fingerprint().await.ok()?.missing > 0;
+    is_partial.then(|| format!("some messages of {} are still missing: {}", room.name(), gaps::REMEDY))
 }
 
 /// Returns a warning if a room is in the middle of a long catch-up.

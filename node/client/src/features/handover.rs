@@ -37,7 +37,8 @@ pub async fn linger(node: Client, time: Duration, keeper: Keeper) {
     let _ = tokio::time::timeout(time, handing_over(&node, time, delivered)).await;
 }
 
-/// Returns a warning if [`linger`] has ended after `time` while somebody who is in the room lacks messages written here.
+/// Returns a warning if [`linger`] has ended after `time` while somebody is in the room, and nobody has all messages
+/// written here.
 ///
 /// With nobody there, it is plain that the messages wait. And a `time` of zero asks not to deliver them now.
 pub async fn cut_short_warning(room: &Room, time: Duration) -> Option<String> {
@@ -56,8 +57,8 @@ pub async fn cut_short_warning(room: &Room, time: Duration) -> Option<String> {
     let is_somebody_there = members.iter().any(|member| member.online && !member.own);
     let is_at_relay = mailbox::of(node, name).await.iter().any(|relay| relay.is_deposited);
     let warning = format!(
-        "not all your messages have reached the others in {name}: the rest follow when you are online there again; a \
-         longer --linger waits for that"
+        "nobody in {name} has confirmed all your messages yet: the rest follow when you are online there again, or give \
+         them more time with --linger"
     );
     (is_somebody_there && !is_at_relay).then_some(warning)
 }

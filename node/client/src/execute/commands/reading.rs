@@ -108,7 +108,7 @@ async fn report_gaps(run: &mut Run, room: &Room, listing: &Listing, sync: bool) 
     let has_caught_up = sync && run.outcome.behind.is_none();
     let Some(notice) = gaps::notice(&open) else {
         if has_caught_up {
-            let warning = catch_up::partial_history_warning(room).await?;
+            let warning = catch_up::partial_history_warning(room).await;
             run.notices(warning).await;
         }
         return Ok(());
