@@ -54,6 +54,11 @@ impl Offers {
         self.ranges.is_empty()
     }
 
+    /// Where the newest range begins that is still to be offered.
+    pub(super) fn newest_start(&self) -> Option<Key> {
+        self.ranges.iter().map(|range| range.from).max()
+    }
+
     /// Drops the pending offers if one has been sent. The first has the newest messages found so far, which may be only here.
     ///
     /// Unlike [`Self::stop`], this lets a session that has moved messages send its closing hello, which the peer may await.

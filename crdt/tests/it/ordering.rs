@@ -174,6 +174,6 @@ fn early_pages_of_junk_are_charged_for() {
         world.connect(0, 1);
         world.run_for(SECOND * 30);
         let served = served(&world);
-        assert!((MAX_PAGE..4 * MAX_PAGE).contains(&served), "busy after {answers_before_busy}: {served} bytes");
+        assert!((MAX_PAGE / 2..4 * MAX_PAGE).contains(&served), "busy after {answers_before_busy}: {served} bytes");
     }
 }

@@ -518,6 +518,11 @@ impl Slot {
         self.handover().unannounced.front().cloned()
     }
 
+    /// The commits that are reported after the oldest one.
+    pub(super) fn later_unannounced(&self) -> Vec<Arc<Unannounced>> {
+        self.handover().unannounced.iter().skip(1).cloned().collect()
+    }
+
     /// Forgets the commits that did not get to the disk. Must only be called when none is on its way any more.
     pub(super) fn forget_failed(&self) {
         self.handover().unannounced.retain(|commit| commit.durable.load(Ordering::Acquire));

@@ -4,7 +4,7 @@ use distchat_tests::{
     Launch, PATIENCE,
     helpers::{
         command::{assert_has, command},
-        wait::{settle, wait_reported},
+        wait::{eventually, settle, wait_reported},
     },
     is, is_message, skip,
 };
@@ -74,6 +74,7 @@ fn reading_a_partial_history_warns() {
     let cy = lan.host(2).chat("cy");
     let sync = ["--linger", "60", "history", "general", "--sync"];
     assert_has(&warnings(&cy, &sync, ""), PARTIAL);
+    eventually("bob gives up on ann", || warnings(bob.launch(), &["search", "999"], "").contains(PARTIAL));
 
     ann.restart();
     settle(&[&ann, &bob]);
@@ -95,4 +96,28 @@ fn leaving_before_a_peer_has_all_messages_warns() {
     assert_has(&warnings(&ann, &["--linger", "8", "send", "general", "--lines"], &long_lines()), CUT_SHORT);
     let line_mode = ["--linger", "8", "--room", "general"];
     assert_has(&warnings(&ann, &line_mode, &long_lines()), CUT_SHORT);
+}
+
+#[test]
+#[ignore = "slow"]
+fn newcomer_reads_no_deleted_text_and_hears_of_each_deletion_once() {
+    const DELETED: usize = 300;
+    let Some(lan) = skip::lan_or_skip(2) else { return };
+    let ann = lan.host(0).chat("ann").start();
+    ann.say("first");
+    for n in 0..DELETED {
+        ann.say(&format!("secret {n:.<1000}"));
+        ann.send("/delete");
+    }
+    ann.say_and_wait("last");
+    let _link = lan.slow_link(0, KILOBITS, 0);
+
+    let bob = lan.host(1).chat("bob").start();
+    bob.wait_text("first");
+    settle(&[&bob, &ann]);
+    let events = bob.events();
+    let shown = events.iter().filter(|event| event.to_string().contains("secret"));
+    assert_eq!(shown.count(), 0);
+    let deletions = events.iter().filter(|event| is(event, "deleted"));
+    assert_eq!(deletions.count(), DELETED);
 }

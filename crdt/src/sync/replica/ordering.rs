@@ -111,6 +111,12 @@ impl Replica {
         newest_piece.is_some() && !would_run_ahead
     }
 
+    /// Whether an open range or region may still reveal something to offer that is newer than the next offer.
+    pub(super) fn is_next_offer_early(&self, leader: &Peer) -> bool {
+        let next_offer_start = self.session(leader).and_then(|session| session.offers.newest_start());
+        self.newest_leader_only_start() > next_offer_start
+    }
+
     fn merge_newest_page(&mut self, peer: &Peer) {
         let session = self.peers.get_mut(peer).and_then(|state| state.session.as_mut());
         let Some(page) = session.and_then(|session| session.pages.take_newest()) else { return };

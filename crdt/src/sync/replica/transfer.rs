@@ -279,6 +279,7 @@ impl Replica {
     fn ask_leader(&mut self, peer: &Peer) {
         while self.may_ask(peer) {
             let is_any_page_waiting = self.is_any_page_waiting();
+            let is_offer_early = self.is_next_offer_early(peer);
             let unmerged_starts = self.unmerged_starts();
             let is_piece_wanted = self.is_piece_wanted_from(peer);
             let Some(state) = self.peers.get_mut(peer) else { return };
@@ -317,7 +318,7 @@ impl Replica {
             if needs_no_offers {
                 session.offers.skip_all_but_first();
             }
-            if session.offers.may_start_next() {
+            if session.offers.may_start_next() && !is_offer_early {
                 let keys = session.offers.start_next(&self.room, page_limit);
                 if !keys.is_empty() {
                     session.in_flight += 1;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use distchat_node::{RoomInfo, RoomName, RoomState, SyncState};
+use distchat_node::{RoomName, RoomState, SyncState};
 use tokio::time::{Instant, sleep};
 
 use crate::features::hall;
@@ -130,12 +130,37 @@ pub fn behind(why: String) -> Problem {
 /// That is no failure of [`wait`]: their only holder may never come back.
 pub(crate) async fn partial_history_warning(room: &Room) -> Option<String> {
     let is_partial = room.fingerprint().await.ok()?.missing > 0;
-    is_partial.then(|| format!("some messages of {} are still missing: {}", room.name(), gaps::REMEDY))
+    is_partial.then(|| still_missing(room.name()))
 }
 
-/// Returns a warning if a room is in the middle of a long catch-up.
-pub(crate) fn backlog_warning(room: &RoomInfo) -> Option<String> {
-    let SyncState::CatchingUp { held, of } = room.sync else { return None };
-    let is_long = of.saturating_sub(held) > MIN_REPORTED_BACKLOG;
-    is_long.then(|| format!("{} is still catching up ({held} of {of}), so messages may be missing", room.name))
+fn still_missing(room: &RoomName) -> String {
+    format!("some messages of {room} are still missing: {}", gaps::REMEDY)
+}
+
+/// Returns a warning for each of these rooms that the running node knows to be incomplete. An empty list stands for all.
+pub(crate) async fn incomplete_warnings(node: &Client, names: &[RoomName]) -> Vec<String> {
+    // A node of an older release has neither relays nor gaps.
+    let relays = node.relays().await.unwrap_or_default();
+    let gaps = gaps::all(node).await.unwrap_or_default();
+    let mut warnings = Vec::new();
+    for room in node.rooms() {
+        let name = &room.name;
+        if !names.is_empty() && !names.contains(name) {
+            continue;
+        }
+        let is_fetching_mail = relays.iter().any(|relay| relay.room == *name && mailbox::is_fetching(relay));
+        // The notice of a gap says more.
+        let has_gap = gaps.iter().any(|gap| gap.room == *name);
+        match room.sync {
+            SyncState::CatchingUp { held, of } if of.saturating_sub(held) > MIN_REPORTED_BACKLOG => {
+                warnings.push(format!("{name} is still catching up ({held} of {of}), so messages may be missing"));
+            }
+            _ if is_fetching_mail => {
+                warnings.push(format!("{name} is still catching up with its relay, so messages may be missing"));
+            }
+            _ if room.missing > 0 && !has_gap => warnings.push(still_missing(name)),
+            _ => {}
+        }
+    }
+    warnings
 }

@@ -96,6 +96,7 @@ impl Feed {
         // A former member's revision is not reported either, but its deletion must still remove a file's copy.
         report.has_deletion = report.revisions.iter().any(|revision| revision.deleted);
         report.revisions.retain(|revision| membership.has(revision.author));
+        leave_to_later_commits(slot, &mut report.revisions);
 
         // Only those who follow lines need quotes, reactions, and the changes of older lines.
         if shared.events.has_subscribers() {
@@ -321,6 +322,18 @@ impl CommitReport {
             events.emit(Update::Thread { room: room.clone(), root: root.into() });
         }
     }
+}
+
+/// A revision is reported once: with itself or with its line, whichever comes later. The store may hold both already.
+fn leave_to_later_commits(slot: &Slot, revisions: &mut Vec<Revision>) {
+    if revisions.is_empty() {
+        return;
+    }
+    let later_commits = slot.later_unannounced();
+    let later_messages = later_commits.iter().flat_map(|later| &later.commit.messages);
+    let involved: BTreeSet<Key> = revisions.iter().flat_map(|revision| [revision.key, revision.to]).collect();
+    let still_to_come: BTreeSet<Key> = later_messages.map(Message::key).filter(|key| involved.contains(key)).collect();
+    revisions.retain(|revision| !still_to_come.contains(&revision.key) && !still_to_come.contains(&revision.to));
 }
 
 /// Makes front ends read the room's team again if one of the messages is a title.

@@ -55,7 +55,7 @@ pub(super) async fn read(run: &mut Run, listing: Listing, sync: bool) -> Result<
         run.notice(format!("{why}, so newer messages may be missing: --sync fetches them first")).await;
     }
     if !sync {
-        mention_backlogs(run, std::slice::from_ref(room.name())).await;
+        mention_incomplete(run, std::slice::from_ref(room.name())).await;
     }
     Box::pin(report_gaps(run, &room, &listing, sync)).await?;
     if room.name().is_conversation() {
@@ -177,14 +177,14 @@ pub(super) async fn mention_gaps(run: &mut Run, rooms: &[RoomName]) -> Result<()
     Ok(())
 }
 
-/// Says which of these rooms are still catching up. An empty list stands for all rooms.
-async fn mention_backlogs(run: &mut Run, names: &[RoomName]) {
-    if run.context.guest.is_some() {
+/// Says which of these rooms are known to be incomplete. An empty list stands for all rooms.
+async fn mention_incomplete(run: &mut Run, names: &[RoomName]) {
+    let node = run.node();
+    // A node that was started for this command has had no time to catch up.
+    if run.context.guest.is_some() || run.policy().waiting.ends_node(&node) {
         return;
     }
-    let mut rooms = run.node().rooms();
-    rooms.retain(|room| names.is_empty() || names.contains(&room.name));
-    let warnings: Vec<String> = rooms.iter().filter_map(catch_up::backlog_warning).collect();
+    let warnings = Box::pin(catch_up::incomplete_warnings(&node, names)).await;
     run.notices(warnings).await;
 }
 
@@ -232,7 +232,7 @@ pub(super) async fn search(run: &mut Run, words: String) -> Result<(), Problem> 
     let found = search::run(&run.node(), &words).await?;
     run.tell(Report::Found(found)).await;
     point_to_old_key(run).await;
-    mention_backlogs(run, &[]).await;
+    mention_incomplete(run, &[]).await;
     Box::pin(mention_gaps(run, &[])).await?;
     Ok(())
 }
@@ -257,7 +257,7 @@ pub(super) async fn find(run: &mut Run, query: Query, newest: usize) -> Result<(
     if query.rooms.is_empty() || query.rooms.iter().any(|room| room.is_conversation()) {
         point_to_old_key(run).await;
     }
-    mention_backlogs(run, &query.rooms).await;
+    mention_incomplete(run, &query.rooms).await;
     Box::pin(mention_gaps(run, &query.rooms)).await?;
     match hits {
         0 if is_complete => Err(Problem::already_told("nothing-found")),
