@@ -83,6 +83,12 @@ impl WaitingPages {
         self.pages.iter().filter_map(|page| page.answered.first()).map(Want::start)
     }
 
+    /// Whether any peer could deliver all of these pages again.
+    pub(super) fn are_all_pieces(&self, upper: Timestamp) -> bool {
+        let mut answered = self.pages.iter().flat_map(|page| &page.answered);
+        answered.all(|want| as_piece(&want.range, upper).is_some())
+    }
+
     /// The pieces that must be fetched again if these pages are never merged.
     pub(super) fn pieces(&self, upper: Timestamp) -> impl Iterator<Item = Piece> {
         let answered = self.pages.iter().flat_map(|page| &page.answered);

@@ -132,7 +132,8 @@ pub(super) enum SessionRequest {
 }
 
 impl SessionRequest {
-    /// Where each region of the request begins, or its newest range. Nothing else lies between its ranges.
+    /// Where each region of the request begins, or its range. Of a fetch only the newest range matters, because
+    /// [`Session::next_fetch`] never spans other open work.
     pub(super) fn starts(&self) -> Vec<Key> {
         match self {
             Self::Fetch(wants) => wants.iter().take(1).map(Want::start).collect(),

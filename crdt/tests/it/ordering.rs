@@ -134,6 +134,29 @@ fn history_is_offered_newest_first() {
     assert_eq!(served(&world), 0);
 }
 
+/// The page of the old range waits for a long search, which finds only messages to offer.
+#[test]
+fn waiting_page_does_not_starve_the_search() {
+    let history = talk(&Keypair::from_seed([70; 32]), 30_000);
+    let (old, rest) = history.split_at(300);
+    let mut peers_messages = old.to_vec();
+    peers_messages.extend(rest.chunks(50).flat_map(|run| &run[1..]).cloned());
+    for takes_offers in [true, false] {
+        let mut world = joiner_and(1, &peers_messages, SLOW);
+        world.give(0, rest);
+        // Host 1 requests nothing.
+        world.liars = vec![1];
+        world.falsify = Some(Box::new(move |request, response| match request {
+            Request::Offer(_) if !takes_offers => Response::Refused(Refusal::Busy),
+            _ => response,
+        }));
+        world.connect(0, 1);
+        world.run_for(SECOND * 15);
+        assert_eq!(world.message_counts()[0], 30_000, "takes offers: {takes_offers}");
+        assert!(world.all_equal() || !takes_offers, "{:?}", world.message_counts());
+    }
+}
+
 #[test]
 fn silent_helper_costs_only_time() {
     let history = history();

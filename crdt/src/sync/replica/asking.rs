@@ -232,7 +232,10 @@ impl Replica {
                     Ok(())
                 })
             }
-            (_, None | Some(Response::Refused(Refusal::Busy))) => {
+            (asked, None | Some(Response::Refused(Refusal::Busy))) => {
+                if matches!(asked, SessionRequest::Fetch(_) | SessionRequest::Nodes(_)) {
+                    self.dismiss_helpers();
+                }
                 self.put_off(peer);
                 Ok(())
             }
@@ -472,7 +475,8 @@ impl Replica {
         if fit.is_empty() {
             // The store could not read them.
             self.end_session(peer);
-            return self.greet_later(peer, SHORT_WAIT);
+            self.greet_later(peer, SHORT_WAIT);
+            return self.advance_transfer();
         }
         session.offers.on_read(rest);
         let offered = Gain { messages: fit.len(), bytes: encoded.iter().map(Vec::len).sum(), unvouched_bytes: 0 };

@@ -52,7 +52,7 @@ impl PeerState {
     /// Ends the session, and keeps the peer's debt.
     fn take_session(&mut self, now: Duration) -> Option<Session> {
         let session = self.session.take()?;
-        self.add_debt(now, session.whole_debt());
+        self.add_debt(now, session.debt);
         Some(session)
     }
 
@@ -69,7 +69,7 @@ impl Replica {
     pub(super) fn put_off(&mut self, peer: &Peer) {
         // Listed while this peer still has its session, so that it is not among them.
         let waiting = if self.is_leader(peer) { self.waiting_peers() } else { Vec::new() };
-        self.end_session(peer);
+        self.end_refused_session(peer);
         if let Some(state) = self.peers.get_mut(peer) {
             state.no_help_until = state.no_help_until.max(self.now.mono + SHORT_WAIT);
             // Stop waiting for the peer to finish its fetching: it may be waiting for this side in the same way.
@@ -84,7 +84,11 @@ impl Replica {
     /// Ends a session before the sets are equal, and decides for how long the peer is left alone.
     pub(super) fn abort(&mut self, peer: &Peer, abort: Abort) {
         if abort == Abort::SearchExhausted {
-            self.give_up_search(peer);
+            // The search may have led to new messages after all.
+            self.merge_pages_of(peer);
+            if self.session(peer).is_some() {
+                self.give_up_search(peer);
+            }
             return self.advance_transfer();
         }
         let now = self.now.mono;
@@ -110,9 +114,17 @@ impl Replica {
         self.advance_transfer();
     }
 
+    /// Ends a session that the peer has broken off. It pays for its waiting pages, or these could be junk for free.
+    pub(super) fn end_refused_session(&mut self, peer: &Peer) {
+        if let Some(session) = self.peers.get_mut(peer).and_then(|state| state.session.as_mut()) {
+            session.debt = session.whole_debt();
+        }
+        self.end_session(peer);
+    }
+
     pub(super) fn end_session(&mut self, peer: &Peer) {
-        if self.is_leader(peer) {
-            self.dismiss_helpers_unless_they_can_lead();
+        if self.is_leader(peer) && self.has_ranges_of_its_own(peer) {
+            self.dismiss_helpers();
         }
         let session = self.peers.get_mut(peer).and_then(|state| state.take_session(self.now.mono));
         let cancelled =

@@ -108,7 +108,7 @@ impl Replica {
     /// Until the answer shows that it has left, what the peer has proven remains valid. If this side forgot that in
     /// return, two peers that were both restarted would keep on forgetting each other.
     pub(super) fn enter_again(&mut self, peer: &Peer) {
-        self.end_session(peer);
+        self.end_refused_session(peer);
         let Some(state) = self.peers.get_mut(peer) else { return };
         state.has_forgotten_this_node = true;
         state.failed_enters = state.failed_enters.saturating_add(1);

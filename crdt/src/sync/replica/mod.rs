@@ -7,6 +7,7 @@ mod crowd;
 mod debt;
 mod entering;
 pub(super) mod importing;
+mod leading;
 mod ordering;
 mod pausing;
 mod requests;

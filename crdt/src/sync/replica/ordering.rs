@@ -11,7 +11,7 @@ use crate::{
     sync::{
         Peer, Replica,
         pages::FetchedPage,
-        session::{Abort, SessionRequest, exceeds_debt_limit},
+        session::{Abort, Session, SessionRequest, exceeds_debt_limit},
         window::MAX_WINDOW,
     },
 };
@@ -59,22 +59,20 @@ impl Replica {
     }
 
     fn peer_with_due_page(&self) -> Option<Peer> {
-        let mut newest: Option<(Key, Peer)> = None;
-        let mut waiting_bytes = 0;
-        for peer in self.asking.transfer.as_ref()?.peers() {
-            let Some(session) = self.session(&peer) else { continue };
-            let Some(end) = session.pages.newest_end() else { continue };
-            if exceeds_debt_limit(session.whole_debt()) {
-                return Some(peer);
-            }
-            waiting_bytes += session.pages.bytes();
-            newest = newest.max(Some((end, peer)));
+        let peers = self.asking.transfer.as_ref()?.peers();
+        let sessions = || peers.iter().filter_map(|peer| Some((peer, self.session(peer)?)));
+
+        let owes_too_much = |session: &Session| !session.pages.is_empty() && exceeds_debt_limit(session.whole_debt());
+        if let Some((debtor, _)) = sessions().find(|(_, session)| owes_too_much(session)) {
+            return Some(debtor.clone());
         }
-        let (end, peer) = newest?;
+
+        let (end, peer) = sessions().filter_map(|(peer, session)| Some((session.pages.newest_end()?, peer))).max()?;
+        let waiting_bytes: usize = sessions().map(|(_, session)| session.pages.bytes()).sum();
+        let is_memory_full = waiting_bytes > MAX_WAITING;
         let is_early = self.newest_open_start().is_some_and(|start| start >= end);
         let is_ready = !is_early && !self.is_behind();
-        let is_due = is_ready || waiting_bytes > MAX_WAITING;
-        is_due.then_some(peer)
+        (is_ready || is_memory_full).then(|| peer.clone())
     }
 
     /// Where the newest range begins that the transfer has yet to fetch or to search.
@@ -86,7 +84,7 @@ impl Replica {
     }
 
     /// Where the newest open range or region begins that is no piece, so that only the leader is asked about it.
-    pub(super) fn newest_leader_only_start(&self) -> Option<Key> {
+    fn newest_leader_only_start(&self) -> Option<Key> {
         let leader = self.session(&self.asking.transfer.as_ref()?.leader)?;
         let requests = self.asking.in_flight.of_sessions().filter(|asked| !asked.is_piece());
         requests.flat_map(SessionRequest::starts).chain(leader.newest_unrequested_start()).max()
@@ -106,15 +104,25 @@ impl Replica {
     /// Whether to ask the peer for the next piece. If its pages already wait for ranges that only the leader fetches,
     /// further ones would only compete with those for bandwidth.
     pub(super) fn is_piece_wanted_from(&self, peer: &Peer) -> bool {
-        let newest_piece = self.asking.transfer.as_ref().and_then(|transfer| transfer.piece_starts().max());
-        let would_run_ahead = self.has_waiting_pages(peer) && self.newest_leader_only_start() > newest_piece;
-        newest_piece.is_some() && !would_run_ahead
+        let Some(piece_start) = self.newest_piece_start() else { return false };
+        let would_run_ahead = self.has_waiting_pages(peer) && self.has_leader_only_range_above(piece_start);
+        !would_run_ahead
     }
 
     /// Whether an open range or region may still reveal something to offer that is newer than the next offer.
     pub(super) fn is_next_offer_early(&self, leader: &Peer) -> bool {
         let next_offer_start = self.session(leader).and_then(|session| session.offers.newest_start());
-        self.newest_leader_only_start() > next_offer_start
+        next_offer_start.is_some_and(|start| self.has_leader_only_range_above(start))
+    }
+
+    fn has_leader_only_range_above(&self, key: Key) -> bool {
+        self.newest_leader_only_start().is_some_and(|start| start > key)
+    }
+
+    /// Whether the leader has unmerged ranges that no helper could take over.
+    pub(super) fn has_ranges_of_its_own(&self, leader: &Peer) -> bool {
+        let are_pages_pieces = self.session(leader).is_none_or(|session| session.pages.are_all_pieces(session.upper));
+        self.newest_leader_only_start().is_some() || !are_pages_pieces
     }
 
     fn merge_newest_page(&mut self, peer: &Peer) {

@@ -227,7 +227,7 @@ impl Replica {
     }
 
     /// Whether one more request may be sent to the peer.
-    fn may_ask(&self, peer: &Peer) -> bool {
+    pub(super) fn may_ask(&self, peer: &Peer) -> bool {
         let Some(transfer) = &self.asking.transfer else { return false };
         let Some(state) = self.peers.get(peer) else { return false };
         let bytes_in_flight = |peer: &Peer| {
@@ -275,70 +275,9 @@ impl Replica {
         session.is_some_and(|session| session.careful)
     }
 
-    /// Sends the leader as many requests as its window allows: fetches first, then offers, then questions about the tree.
-    fn ask_leader(&mut self, peer: &Peer) {
-        while self.may_ask(peer) {
-            let is_any_page_waiting = self.is_any_page_waiting();
-            let is_offer_early = self.is_next_offer_early(peer);
-            let unmerged_starts = self.unmerged_starts();
-            let is_piece_wanted = self.is_piece_wanted_from(peer);
-            let Some(state) = self.peers.get_mut(peer) else { return };
-            let page_limit = state.window.page_limit();
-            let needs_no_offers = state.needs_no_offers(self.now.mono);
-            let Some(session) = &mut state.session else { return };
-            let transfer = self.asking.transfer.as_ref();
-            let newest_piece = transfer.and_then(|transfer| transfer.pieces.keys().next_back()).copied();
-
-            // A careful session goes strictly newest first, even if that means asking about the tree before fetching. So
-            // does one whose pages wait for the newer ones.
-            let is_newest_first = session.careful || is_any_page_waiting;
-            let must_search_first = is_newest_first && session.is_newest_a_region(newest_piece);
-            if must_search_first && let Some((asked, request)) = session.next_nodes(&self.room, page_limit) {
-                session.in_flight += 1;
-                self.ask(peer, InFlight::Session(asked), request);
-                continue;
-            }
-
-            // Fetch a piece of the transfer or the session's own ranges, whichever is newer.
-            let is_piece_next = newest_piece.is_some_and(|start| session.is_newer_than_wants(start));
-            if is_piece_next && !is_piece_wanted {
-                return;
-            }
-            if is_piece_next {
-                self.ask_piece(peer);
-                continue;
-            }
-            if let Some((asked, request)) = session.next_fetch(&self.room, page_limit, &unmerged_starts) {
-                session.in_flight += 1;
-                self.ask(peer, InFlight::Session(asked), request);
-                continue;
-            }
-
-            // A peer whose requests were late may begin to fetch during this session. Offers would bring it the same messages.
-            if needs_no_offers {
-                session.offers.skip_all_but_first();
-            }
-            if session.offers.may_start_next() && !is_offer_early {
-                let keys = session.offers.start_next(&self.room, page_limit);
-                if !keys.is_empty() {
-                    session.in_flight += 1;
-                    let nonce = session.nonce();
-                    self.read_for_offer(peer, nonce, keys, page_limit);
-                }
-                continue;
-            }
-
-            if let Some((asked, request)) = session.next_nodes(&self.room, page_limit) {
-                session.in_flight += 1;
-                self.ask(peer, InFlight::Session(asked), request);
-                continue;
-            }
-
-            // Without a request, `next_nodes` may still have turned regions into ranges, which the next iteration fetches.
-            if !session.has_wants() {
-                return;
-            }
-        }
+    /// Where the newest piece begins for which a peer has yet to be asked.
+    pub(super) fn newest_piece_start(&self) -> Option<Key> {
+        self.asking.transfer.as_ref()?.piece_starts().max()
     }
 
     fn ask_helper(&mut self, peer: &Peer) {
@@ -353,7 +292,7 @@ impl Replica {
         }
     }
 
-    fn ask_piece(&mut self, peer: &Peer) {
+    pub(super) fn ask_piece(&mut self, peer: &Peer) {
         let Some(transfer) = &mut self.asking.transfer else { return };
         let Some(piece) = transfer.take_newest_piece() else { return };
         // None of the piece was held when it was found, so whatever is held now has come from others. If that is much, the
@@ -431,12 +370,9 @@ impl Replica {
         }
     }
 
-    /// Ends the helpers' sessions if the leader leaves with open ranges that no helper could take over. Otherwise the
-    /// older pieces would overtake these.
-    pub(super) fn dismiss_helpers_unless_they_can_lead(&mut self) {
-        if self.newest_leader_only_start().is_none() {
-            return;
-        }
+    /// Ends the helpers' sessions, because the leader leaves with ranges that none of them could take over. The older
+    /// pieces would overtake these.
+    pub(super) fn dismiss_helpers(&mut self) {
         let Some(transfer) = &self.asking.transfer else { return };
         for helper in transfer.helpers.clone() {
             self.end_session(&helper);
@@ -552,12 +488,13 @@ impl Replica {
 
     /// A peer whose pages wait may not be to blame: none of them has been merged yet.
     fn handle_stuck(&mut self, peer: &Peer) {
-        if self.is_leader(peer) {
-            // If its pages bring anything new, it is not stuck.
-            self.merge_pages_of(peer);
-        } else if self.has_waiting_pages(peer) {
+        let is_waiting_helper = !self.is_leader(peer) && self.has_waiting_pages(peer);
+        if is_waiting_helper {
             self.end_session(peer);
+            return self.advance_transfer();
         }
+        // If the leader's pages bring anything new, it is not stuck.
+        self.merge_pages_of(peer);
         if self.is_stuck(peer) {
             self.abort(peer, Abort::Fruitless);
         } else {

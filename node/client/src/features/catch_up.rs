@@ -145,7 +145,9 @@ pub(crate) async fn incomplete_warnings(node: &Client, names: &[RoomName]) -> Ve
     let mut warnings = Vec::new();
     for room in node.rooms() {
         let name = &room.name;
-        if !names.is_empty() && !names.contains(name) {
+        // A conversation may be a request that the user has not accepted.
+        let is_meant = if names.is_empty() { !name.is_conversation() } else { names.contains(name) };
+        if !is_meant {
             continue;
         }
         let is_fetching_mail = relays.iter().any(|relay| relay.room == *name && mailbox::is_fetching(relay));

@@ -57,8 +57,8 @@ pub async fn cut_short_warning(room: &Room, time: Duration) -> Option<String> {
     let is_somebody_there = members.iter().any(|member| member.online && !member.own);
     let is_at_relay = mailbox::of(node, name).await.iter().any(|relay| relay.is_deposited);
     let warning = format!(
-        "nobody in {name} has confirmed all your messages yet: the rest follow when you are online there again, or give \
-         them more time with --linger"
+        "nobody in {name} has confirmed all your messages yet: they are sent when you are next online there; a longer \
+         --linger waits for them"
     );
     (is_somebody_there && !is_at_relay).then_some(warning)
 }

@@ -131,6 +131,8 @@ fn room_state(room: &RoomView, typists: Option<String>, theme: &Theme, say: &mut
     if info.state == RoomState::Paused {
         say("paused: no new messages".to_owned(), theme.error);
     }
+    let has_backlog =
+        matches!(info.sync, SyncState::CatchingUp { held, of } if of.saturating_sub(held) > MIN_REPORTED_BACKLOG);
     match info.sync {
         SyncState::Alone if room.name.is_conversation() && info.messages == 0 => {
             say("nothing sent yet".to_owned(), plain)
@@ -143,7 +145,7 @@ fn room_state(room: &RoomView, typists: Option<String>, theme: &Theme, say: &mut
             Some(_) => say("cut off from the relay: /via".to_owned(), theme.warning),
         },
         SyncState::Comparing => say(online(room), plain),
-        SyncState::CatchingUp { held, of } if of.saturating_sub(held) > MIN_REPORTED_BACKLOG => {
+        SyncState::CatchingUp { held, of } if has_backlog => {
             say(online(room), plain);
             say(format!("catching up {} of {}", thousands(held), thousands(of)), theme.warning);
         }
@@ -152,9 +154,8 @@ fn room_state(room: &RoomView, typists: Option<String>, theme: &Theme, say: &mut
             say("in sync".to_owned(), theme.good);
         }
     }
-    // A catch-up is about to fill the holes.
-    let is_catching_up = matches!(info.sync, SyncState::CatchingUp { .. });
-    if info.missing > 0 && !is_catching_up {
+    // The count of a long catch-up says more.
+    if info.missing > 0 && !has_backlog {
         say(format!("at least {} missing", thousands(info.missing)), theme.warning);
     }
     if let Some(typists) = typists {
