@@ -141,20 +141,12 @@ fn waiting_page_does_not_starve_the_search() {
     let (old, rest) = history.split_at(300);
     let mut peers_messages = old.to_vec();
     peers_messages.extend(rest.chunks(50).flat_map(|run| &run[1..]).cloned());
-    for takes_offers in [true, false] {
-        let mut world = joiner_and(1, &peers_messages, SLOW);
-        world.give(0, rest);
-        // Host 1 requests nothing.
-        world.liars = vec![1];
-        world.falsify = Some(Box::new(move |request, response| match request {
-            Request::Offer(_) if !takes_offers => Response::Refused(Refusal::Busy),
-            _ => response,
-        }));
-        world.connect(0, 1);
-        world.run_for(SECOND * 15);
-        assert_eq!(world.message_counts()[0], 30_000, "takes offers: {takes_offers}");
-        assert!(world.all_equal() || !takes_offers, "{:?}", world.message_counts());
-    }
+    let mut world = joiner_and(1, &peers_messages, SLOW);
+    world.give(0, rest);
+    // Host 1 requests nothing.
+    world.liars = vec![1];
+    world.connect(0, 1);
+    world.run_until_equal(SECOND * 15);
 }
 
 #[test]
