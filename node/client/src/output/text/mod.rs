@@ -4,6 +4,7 @@ mod fold;
 mod help;
 pub mod inbox;
 mod network;
+mod printed;
 pub mod route;
 pub mod trace;
 mod usage;
@@ -11,11 +12,12 @@ mod usage;
 use std::collections::{BTreeSet, HashMap};
 
 use distchat_node::{
-    AuthorId, ByteSize, Counters, Event, FarPeer, Found, Imported, Key, Line, Member, Page, PeerId, PeerInfo, RoomName,
-    RoomState, Trace,
+    AuthorId, ByteSize, Counters, Event, FarPeer, Found, Imported, Key, Line, Member, Page, PeerId, PeerInfo, Revision,
+    RoomName, RoomState, Trace,
 };
 
 use self::fold::{FutureLines, RecentlyShown};
+use self::printed::PrintedTexts;
 use crate::base::clock::{self, Clock};
 use crate::base::escape::visible;
 use crate::base::hints::Hints;
@@ -46,6 +48,7 @@ pub struct TextView {
     rooms: BTreeSet<RoomName>,
     future: FutureLines,
     shown: RecentlyShown,
+    printed: PrintedTexts,
     /// The number of missing messages that was reported last.
     missing: HashMap<RoomName, u64>,
     /// The earlier room in which the last line of a history was written.
@@ -66,6 +69,7 @@ impl TextView {
             rooms: BTreeSet::new(),
             future: FutureLines::default(),
             shown: RecentlyShown::default(),
+            printed: PrintedTexts::default(),
             missing: HashMap::new(),
             earlier: None,
             teams: None,
@@ -164,19 +168,10 @@ impl TextView {
             Report::Line { line, .. } => {
                 let before = std::mem::replace(&mut self.earlier, line.earlier.clone());
                 lines.extend(divider(before.as_ref(), line.earlier.as_ref()).map(|text| notice(&text)));
+                self.printed.add(line);
                 lines.push(OutputLine::Data(self.dated(line)));
             }
-            Report::Revised { room, revision } if is_recent(revision.key) => {
-                let room = self.place(room);
-                let who = self.who(revision.author);
-                let time = self.clock.time(revision.to.time.millis());
-                if revision.deleted {
-                    lines.push(notice(&format!("{room}: {who} deleted their message of {time}")));
-                } else {
-                    lines.push(notice(&format!("{room}: {who} edited their message of {time}: {}", revision.text)));
-                }
-            }
-            Report::Revised { .. } => {}
+            Report::Revised { room, revision } => self.revised(room, revision, &mut lines),
             Report::Private(private) => lines.extend(with_notice(private.text_in(self.hints, self.wording))),
             Report::Home(home) => lines.extend(with_notice(home.text(self.hints, self.wording))),
             Report::Hook(hook) => lines.extend(with_notice(hook.text())),
@@ -498,6 +493,7 @@ impl TextView {
                 before = after;
                 // The user asked for this line, so it is shown even if it was before. Noting it keeps its event from repeating it.
                 self.shown.insert(line.key.id);
+                self.printed.add(line);
                 lines.push(self.timed(room, line));
             } else {
                 self.future.hold(room, line);
@@ -515,6 +511,22 @@ impl TextView {
         }
     }
 
+    /// Corrects a line that was printed with another text. Of other lines, only a recent change is news.
+    fn revised(&mut self, room: &RoomName, revision: &Revision, lines: &mut Vec<OutputLine>) {
+        let is_news = self.printed.revise(revision).unwrap_or_else(|| is_recent(revision.key));
+        if !is_news {
+            return;
+        }
+        let room = self.place(room);
+        let who = self.who(revision.author);
+        let time = self.clock.time(revision.to.time.millis());
+        if revision.deleted {
+            lines.push(notice(&format!("{room}: {who} deleted their message of {time}")));
+        } else {
+            lines.push(notice(&format!("{room}: {who} edited their message of {time}: {}", revision.text)));
+        }
+    }
+
     /// Whether to show a line now. Otherwise it is held until its time comes.
     fn is_due(line: &Line) -> bool {
         !line.future || line.own
@@ -522,6 +534,7 @@ impl TextView {
 
     fn show_once(&mut self, room: &RoomName, line: &Line, lines: &mut Vec<OutputLine>) {
         if self.shown.insert(line.key.id) {
+            self.printed.add(line);
             lines.push(self.timed(room, line));
         }
     }

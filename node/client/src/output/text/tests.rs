@@ -244,3 +244,30 @@ fn errors_are_shown() {
         assert!(lines[0].contains(expect), "{lines:?}");
     }
 }
+
+#[test]
+fn old_revision_is_told_only_if_it_corrects_a_printed_line() {
+    let mut view = view();
+    let printed = message(1, "ann", "secret");
+    let revised = |to: Key, text: &str| {
+        let key = message(9, "ann", "").key;
+        let author = printed.author;
+        let fields =
+            serde_json::json!({ "key": key, "to": to, "author": author, "text": text, "deleted": text.is_empty() });
+        let revision = serde_json::from_value(fields).unwrap();
+        Report::Revised { room: room_name("general"), revision }
+    };
+    arrives(&mut view, "general", printed.clone());
+
+    let unprinted = message(2, "ann", "other").key;
+    assert!(shown(&mut view, revised(unprinted, "")).is_empty());
+    assert!(shown(&mut view, revised(printed.key, "secret")).is_empty(), "the line had this text already");
+    assert_eq!(
+        shown(&mut view, revised(printed.key, "fixed")),
+        ["| * general: ann (07070707) edited their message of 22:13: fixed"]
+    );
+    assert_eq!(
+        shown(&mut view, revised(printed.key, "")),
+        ["| * general: ann (07070707) deleted their message of 22:13"]
+    );
+}
