@@ -34,7 +34,8 @@ fn fetch_in_order(world: &mut World, missed: &[Message], wanted: usize, case: &s
     let mut unfetched: BTreeSet<Key> = missed.iter().map(Message::key).collect();
     let mut oldest_fetched = None;
     let mut checked = 0;
-    for _ in 0..100_000 {
+    let deadline = world.now(0).mono + SECOND * 100;
+    loop {
         let stored = &world.hosts[0].stored;
         for key in stored[checked..].iter().map(Message::key) {
             if unfetched.remove(&key) {
@@ -47,9 +48,9 @@ fn fetch_in_order(world: &mut World, missed: &[Message], wanted: usize, case: &s
         if missed.len() - unfetched.len() >= wanted {
             return;
         }
+        assert!(world.now(0).mono < deadline, "{case}: only {:?}", world.message_counts());
         world.run_for(Duration::from_millis(1));
     }
-    panic!("{case}: only {:?}", world.message_counts());
 }
 
 fn served(world: &World) -> usize {
