@@ -277,6 +277,8 @@ fn chat_keeps_the_state_beside_a_released_node() {
     wait_room(&ann, "attic");
     assert!(!ann.wait_text("1 rust").contains("general"));
     ann.key(distchat_tests::Key::Alt('1'));
+    // The room is listed before it is open. Its topic shows that it is.
+    ann.wait_text("sales");
     enter(&ann, "/mute");
     ann.wait_text("muted here: bob");
     assert!(succeeds(launch, &["send", "new", "hello"]).contains("Anna"));
