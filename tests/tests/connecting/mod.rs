@@ -10,6 +10,8 @@ mod discovery;
 mod doctor;
 #[cfg(unix)]
 mod faults;
+#[cfg(target_os = "linux")]
+mod firewall;
 mod hall;
 #[cfg(target_os = "linux")]
 mod homes;
@@ -31,7 +33,7 @@ mod vpn;
 mod wrong_clocks;
 
 #[cfg(not(target_os = "linux"))]
-skipped!("skipped: needs the network namespaces of Linux": homes, isolation, reflector, vpn);
+skipped!("skipped: needs the network namespaces of Linux": firewall, homes, isolation, reflector, vpn);
 
 #[cfg(not(unix))]
 skipped!("skipped: needs the signals, terminals or sockets of Unix": addresses, clocks, doctor, faults, identity, network_changes, routed);

@@ -1,18 +1,23 @@
 //! Carries out the dialler's decisions: resolves names, dials, and keeps the address book up to date.
 
-use std::{io, net::IpAddr, time::Instant};
+use std::{
+    collections::VecDeque,
+    io,
+    net::IpAddr,
+    time::{Duration, Instant},
+};
 
 use futures::{FutureExt, future::BoxFuture, stream::FuturesUnordered};
 use libp2p::{
     Multiaddr, PeerId, TransportError,
     swarm::{
-        ConnectionId, DialError,
+        ConnectionId, DialError, SwarmEvent,
         dial_opts::{DialOpts, PeerCondition},
     },
 };
 use tracing::debug;
 
-use super::{NetworkTask, peers::Path};
+use super::{NetworkTask, behaviour::BehaviourEvent, peers::Path};
 use crate::{
     net::{
         NetEvent,
@@ -27,6 +32,10 @@ use crate::{
     util::{sorted_map::SortedMap, time::now_ms},
 };
 
+/// How long a host may take to answer a dial over TCP, before the fallback is dialled. The host's system gives that answer,
+/// however busy its node is.
+const FALLBACK_DELAY: Duration = Duration::from_millis(150);
+
 /// A dial, and the addresses of its host's name.
 pub(super) type Resolved = (Dial, io::Result<Vec<Multiaddr>>);
 
@@ -36,13 +45,51 @@ pub(super) struct Dials {
     pub(super) resolving: FuturesUnordered<BoxFuture<'static, Resolved>>,
     /// Each with the addresses to try if this one fails.
     connecting: SortedMap<ConnectionId, (Dial, Vec<Multiaddr>)>,
+    /// The dials over TCP, each with the time of its fallback. The earliest comes first.
+    fallback_times: VecDeque<(Instant, ConnectionId)>,
+    /// The fallbacks in progress, each with the dial that it completes if it succeeds first.
+    fallbacks: SortedMap<ConnectionId, Option<ConnectionId>>,
+    /// The hosts of the incoming handshakes over TCP. The transport limits their number.
+    incoming: SortedMap<ConnectionId, IpAddr>,
     /// The bare addresses that a person has given, and that have not worked since.
     unreached: Vec<Multiaddr>,
 }
 
 impl Dials {
     pub(super) fn has(&self, connection: ConnectionId) -> bool {
-        self.connecting.contains_key(&connection)
+        self.connecting.contains_key(&connection) || self.fallbacks.contains_key(&connection)
+    }
+
+    pub(super) fn fallback_deadline(&self) -> Option<Instant> {
+        self.fallback_times.front().map(|(at, _)| *at)
+    }
+
+    /// Keeps track of the incoming handshakes. Those over QUIC do not count, because their sender may be forged.
+    pub(super) fn note_incoming(&mut self, event: &SwarmEvent<BehaviourEvent>) {
+        match event {
+            SwarmEvent::IncomingConnection { connection_id, send_back_addr, .. } => {
+                if let Some(remote) = tcp(send_back_addr) {
+                    self.incoming.insert(*connection_id, remote.ip());
+                }
+            }
+            SwarmEvent::ConnectionEstablished { connection_id, .. }
+            | SwarmEvent::IncomingConnectionError { connection_id, .. } => {
+                self.incoming.remove(connection_id);
+            }
+            _ => {}
+        }
+    }
+
+    /// Removes the dial that a new connection completes. Returns `None` if there is none.
+    fn complete(&mut self, connection: ConnectionId) -> Option<Dial> {
+        let Some(fallback_of) = self.fallbacks.remove(&connection) else {
+            return self.connecting.remove(&connection).map(|(dial, _)| dial);
+        };
+        let overtaken = fallback_of?;
+        let (dial, _) = self.connecting.remove(&overtaken)?;
+        // libp2p cannot call off a single dial, so the overtaken one goes on.
+        self.fallbacks.insert(overtaken, None);
+        Some(dial)
     }
 }
 
@@ -112,9 +159,40 @@ impl NetworkTask {
             let address = dial.address.clone();
             if name(&address).is_some() {
                 self.dials.resolving.push(async move { (dial, resolve(&address).await) }.boxed());
+            } else if self.yields_to_incoming(&dial) {
+                self.dialer.on_failure(Instant::now(), &dial.target, &address, Failure::Unneeded);
             } else {
                 self.dial(dial, vec![address]);
             }
+        }
+        let now = Instant::now();
+        while let Some((_, connection)) = self.dials.fallback_times.pop_front_if(|(at, _)| *at <= now) {
+            self.dial_fallback(connection);
+        }
+    }
+
+    /// Whether the peer is the one to dial, and seems to be doing so. A slow handshake must not cause a second connection.
+    fn yields_to_incoming(&self, dial: &Dial) -> bool {
+        let Target::Found(peer) = &dial.target else { return false };
+        let is_peers_turn = peer < self.swarm.local_peer_id() && !is_loopback(&dial.address);
+        is_peers_turn && self.dials.incoming.values().any(|host| ip(&dial.address) == Some(*host))
+    }
+
+    /// Dials the fallback of a dial over TCP, unless its host has answered.
+    fn dial_fallback(&mut self, connection: ConnectionId) {
+        let Some((dial, _)) = self.dials.connecting.get(&connection) else { return };
+        let has_answered = tcp(&dial.address).is_some_and(|remote| self.teardown.local_end(remote).is_some());
+        if has_answered {
+            return;
+        }
+        let Some(address) = self.dialer.fall_back(dial) else { return };
+        let opts = options(dial.peer, address, PeerCondition::Always);
+        let fallback = opts.connection_id();
+        match self.swarm.dial(opts) {
+            Ok(()) => {
+                self.dials.fallbacks.insert(fallback, Some(connection));
+            }
+            Err(error) => debug!(%error, "a dial has no fallback"),
         }
     }
 
@@ -147,6 +225,9 @@ impl NetworkTask {
             let connection = opts.connection_id();
             match self.swarm.dial(opts) {
                 Ok(()) => {
+                    if tcp(&dial.address).is_some() {
+                        self.dials.fallback_times.push_back((Instant::now() + FALLBACK_DELAY, connection));
+                    }
                     self.dials.connecting.insert(connection, (dial, addresses));
                     return;
                 }
@@ -157,6 +238,8 @@ impl NetworkTask {
     }
 
     pub(super) fn on_dial_error(&mut self, connection: ConnectionId, error: DialError) {
+        // The dialler hears of a failure only from the dial itself.
+        self.dials.fallbacks.remove(&connection);
         let Some((dial, untried)) = self.dials.connecting.remove(&connection) else { return };
         // Another address of the same host helps only if this one was unreachable.
         if matches!(error, DialError::Transport(_)) {
@@ -168,7 +251,7 @@ impl NetworkTask {
 
     /// Notes a new connection, which may be the result of a dial.
     pub(super) fn on_dial_success(&mut self, connection: ConnectionId, peer: PeerId, address: &Multiaddr) {
-        let Some((dial, _)) = self.dials.connecting.remove(&connection) else { return };
+        let Some(dial) = self.dials.complete(connection) else { return };
         self.dialer.reached(&dial.target, peer, address);
         // A peer that is known only from a member record is remembered. After a restart, nobody may be there to pass on
         // its record.

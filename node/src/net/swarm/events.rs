@@ -32,6 +32,7 @@ use crate::net::{
 
 impl NetworkTask {
     pub(super) fn on_swarm_event(&mut self, event: SwarmEvent<BehaviourEvent>) {
+        self.dials.note_incoming(&event);
         let concerns_only_relays = self.intercept_for_relays(&event);
         if concerns_only_relays {
             return;

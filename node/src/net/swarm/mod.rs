@@ -147,6 +147,7 @@ impl NetworkTask {
             }
             let has_member_updates = self.supervised.members().is_busy();
             let dial_at = self.dialer.deadline(Instant::now());
+            let fallback_at = self.dials.fallback_deadline();
             let review_at = self.dialer.hall_deadline();
             let paused_until = self.publishing_paused_until();
             let pace = self.pace();
@@ -186,6 +187,7 @@ impl NetworkTask {
                 () = interests.changed(), if self.dialer.is_in_hall() => self.follow_interests(),
                 // The next turn of the loop dials.
                 () = sleep_until_some(dial_at), if is_online => {}
+                () = sleep_until_some(fallback_at), if is_online => {}
                 () = sleep_until_some(review_at), if is_online => {}
                 () = upkeep.due(pace) => self.do_upkeep(&mut upkeep),
             }

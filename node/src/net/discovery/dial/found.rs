@@ -43,11 +43,11 @@ const SPREAD_PER_PEER: Duration = Duration::from_millis(25);
 /// [`MAX_PAUSE_AFTER_BRIEF`].
 pub(super) const BRIEF_CONNECTION: Duration = Duration::from_secs(1);
 const MAX_PAUSE_AFTER_BRIEF: Duration = Duration::from_secs(60);
-/// How long the node with the higher peer id waits for the other one to dial.
+/// How long the node with the higher peer id waits for the other one to dial, after a lost connection or a failed dial.
 pub(super) const YIELD_DELAY: Duration = Duration::from_secs(3);
-/// The same if the node is well connected, and the other one has just been announced. Among many peers, a node often leaves
-/// the mDNS answer to others. The newcomer then knows nothing of it, and may be a command that gives up after three seconds.
-pub(super) const YIELD_DELAY_IN_CROWD: Duration = Duration::from_secs(1);
+/// The same after an announcement. The other node may be unable to dial, as through a firewall, and one of the two may be a
+/// command that ends within a second.
+pub(super) const FIRST_YIELD_DELAY: Duration = Duration::from_millis(200);
 /// How long a node that has just started on this machine is left to finish its own dial.
 pub(super) const NEWCOMER_DELAY: Duration = Duration::from_millis(250);
 /// The first and the longest pause between attempts.
@@ -63,8 +63,8 @@ pub(super) struct FoundPeers {
     me: PeerId,
     peers: SortedMap<PeerId, FoundPeer>,
     penalties: Penalties,
-    /// The hosts with a dial to an unsure address in progress, and the peer that was announced there.
-    unsure: SortedMap<IpAddr, PeerId>,
+    /// The peers with a dial to an unsure address in progress, and the host of that address.
+    unsure: SortedMap<PeerId, IpAddr>,
     /// The end of the rest: see [`REST_FACTOR`].
     rest_until: Option<Instant>,
     /// How many peers had no space since [`Self::take_dropped`].
@@ -91,6 +91,8 @@ struct FoundPeer {
     /// How many connections in a row ended at once.
     brief_connections: u32,
     dialing: bool,
+    /// Whether its next dial disregards the other dials to its host: see [`Penalties::take_exemption`].
+    is_exempt: bool,
     /// When the last dial began. It is kept to measure the handshake: see [`REST_FACTOR`].
     dialled_at: Option<Instant>,
 }
@@ -153,7 +155,7 @@ impl FoundPeers {
 
     pub(super) fn remove(&mut self, peer: &PeerId) {
         self.peers.remove(peer);
-        self.unsure.retain(|_, dialled| dialled != peer);
+        self.unsure.remove(peer);
     }
 
     /// Forgets a peer that a hall no longer wants dialled, unless it runs on this machine, or a dial is in progress.
@@ -183,7 +185,8 @@ impl FoundPeers {
         connected: &BTreeSet<PeerId>,
         random: &mut StdRng,
     ) {
-        if !self.peers.contains_key(&peer) {
+        let is_new = !self.peers.contains_key(&peer);
+        if is_new {
             let has_space = self.make_space(source, &address, connected);
             if !has_space {
                 return;
@@ -194,6 +197,8 @@ impl FoundPeers {
         {
             self.penalties.announced(now, host);
         }
+        let is_restart = is_new && self.peers.values().any(|found| found.has_address(&address));
+        let is_exempt = if is_restart { self.penalties.take_exemption(&address) } else { false };
 
         let next = now + self.delay_of_first_dial(&peer, connected.len(), random);
         let found = self.peers.entry(peer).or_insert_with(|| FoundPeer {
@@ -207,6 +212,7 @@ impl FoundPeers {
             last_host: None,
             brief_connections: 0,
             dialing: false,
+            is_exempt,
             dialled_at: None,
         });
         found.last_heard = now;
@@ -241,9 +247,20 @@ impl FoundPeers {
         }
     }
 
+    /// Returns the QUIC address on the host of a TCP address that does not answer.
+    pub(super) fn fall_back(&mut self, peer: &PeerId, silent: &Multiaddr) -> Option<Multiaddr> {
+        let found = self.peers.get_mut(peer)?;
+        // The time that this dial takes says nothing about the load.
+        found.dialled_at = None;
+        let mut addresses = found.addresses.iter().map(|known| &known.address);
+        addresses.find(|address| tcp(address).is_none() && ip(address) == ip(silent)).cloned()
+    }
+
     /// Notes a new connection, whichever side has dialled.
     pub(super) fn connected(&mut self, now: Instant, peer: &PeerId, address: &Multiaddr) {
         self.penalties.host_answered(address);
+        // A dial that a firewall drops may go on for seconds, but the announcement has proved true.
+        self.unsure.remove(peer);
         if let Some(found) = self.peers.get_mut(peer) {
             found.last_heard = now;
             found.last_connected = Some(now);
@@ -277,7 +294,7 @@ impl FoundPeers {
 
     /// Notes that this node's own dial has succeeded. [`Self::connected`] is called as well.
     pub(super) fn reached(&mut self, peer: &PeerId, address: &Multiaddr) {
-        self.unsure.retain(|_, dialled| dialled != peer);
+        self.unsure.remove(peer);
         self.penalties.answered(address);
         let Some(found) = self.peers.get_mut(peer) else { return };
         found.dialing = false;
@@ -295,8 +312,7 @@ impl FoundPeers {
         failure: Failure,
         random: &mut StdRng,
     ) {
-        let was_unsure = self.unsure.values().any(|dialled| dialled == peer);
-        self.unsure.retain(|_, dialled| dialled != peer);
+        let was_unsure = self.unsure.remove(peer).is_some();
         // A dial that this node has called off says nothing about the address.
         let is_address_at_fault = failure != Failure::Unneeded;
         if was_unsure && is_address_at_fault {
@@ -352,10 +368,11 @@ impl FoundPeers {
         if !option.is_sure
             && let Some(ip) = ip(&address)
         {
-            self.unsure.insert(ip, peer);
+            self.unsure.insert(peer, ip);
         }
         let found = self.peers.get_mut(&peer)?;
         found.dialing = true;
+        found.is_exempt = false;
         found.dialled_at = Some(now);
         Some(Dial { target: Target::Found(peer), peer: Some(peer), address })
     }
@@ -369,24 +386,29 @@ impl FoundPeers {
     fn earliest_dial<'a>(&self, now: Instant, found: &'a FoundPeer, peer_count: usize) -> Option<DialOption<'a>> {
         let options = found.addresses.iter().filter_map(|known| {
             let is_sure = found.is_sure(now, known);
-            let at = if is_sure { found.next } else { self.unsure_dial_at(found.next, &known.address, peer_count)? };
+            let at = if is_sure { found.next } else { self.unsure_dial_at(found, &known.address, peer_count)? };
             Some(DialOption { at, address: &known.address, is_sure })
         });
         options.min_by_key(|option| option.at)
     }
 
     /// When an address that may be forged can be dialled. `None` if another dial has to end first.
-    fn unsure_dial_at(&self, not_before: Instant, address: &Multiaddr, peer_count: usize) -> Option<Instant> {
+    fn unsure_dial_at(&self, found: &FoundPeer, address: &Multiaddr, peer_count: usize) -> Option<Instant> {
         let is_well_connected = peer_count >= WELL_CONNECTED;
         let max_unsure = if is_well_connected { MAX_UNSURE_LATER } else { MAX_UNSURE };
-        let is_host_busy = ip(address).is_some_and(|ip| self.unsure.contains_key(&ip));
-        if is_host_busy || self.unsure.len() >= max_unsure {
+        if self.unsure.len() >= max_unsure {
             return None;
         }
 
-        let mut at = not_before;
-        if let Some(until) = self.penalties.until(address) {
-            at = at.max(until);
+        let mut at = found.next;
+        if !found.is_exempt {
+            let is_host_busy = self.unsure.values().any(|host| ip(address) == Some(*host));
+            if is_host_busy {
+                return None;
+            }
+            if let Some(until) = self.penalties.until(address) {
+                at = at.max(until);
+            }
         }
         if is_well_connected && let Some(until) = self.rest_until {
             at = at.max(until);
@@ -405,11 +427,7 @@ impl FoundPeers {
     fn delay_of_first_dial(&self, peer: &PeerId, peer_count: usize, random: &mut StdRng) -> Duration {
         let further_peers = peer_count.saturating_sub(WELL_CONNECTED);
         let spread = SPREAD_PER_PEER.mul_f64(further_peers as f64 * random.random::<f64>());
-        let mut yield_delay = self.yield_delay(peer);
-        if peer_count >= WELL_CONNECTED {
-            yield_delay = yield_delay.min(YIELD_DELAY_IN_CROWD);
-        }
-        yield_delay + spread
+        self.yield_delay(peer).min(FIRST_YIELD_DELAY) + spread
     }
 
     /// How long this node waits for the other one to dial.
@@ -455,6 +473,10 @@ impl FoundPeers {
 impl FoundPeer {
     fn is_idle(&self, peer: &PeerId, connected: &BTreeSet<PeerId>) -> bool {
         !self.dialing && !connected.contains(peer)
+    }
+
+    fn has_address(&self, address: &Multiaddr) -> bool {
+        self.addresses.iter().any(|known| known.address == *address)
     }
 
     fn can_be_released(&self) -> bool {

@@ -12,13 +12,16 @@
 //! * Only one dial at a time goes to that host.
 //! * Few such dials are in progress at once, so that they do not delay the dials to other peers.
 //!
+//! A few peers on each host are exempt from the first two limits, because a restarted program looks the same.
+//!
 //! A node dials a limited number of found peers. At that limit it keeps its connections, and now and then trades one for a
 //! peer that waits, so that a large network does not stay divided.
 //!
 //! In a [`hall`], the peers of the LAN go into a [`directory`] instead, and only a [`choice`] of them become found peers.
 //!
 //! Every dial tries one address. Trying several at once would be faster if some of them are dead. But each one that succeeds
-//! is a connection that the other side must process, and all but one would be closed again at once.
+//! is a connection that the other side must process, and all but one would be closed again at once. Only a dial over
+//! TCP that gets no answer at all has a [fallback](Dialer::fall_back).
 
 mod choice;
 mod directory;
@@ -330,6 +333,17 @@ impl Dialer {
         self.hall.note_disconnected(now, &peer, was_dialled);
         self.release_to_hall(&peer);
         self.wanted.disconnected(now, &peer, &mut self.random);
+    }
+
+    /// Returns the address to try beside a dial over TCP that gets no answer. The two count as one dial.
+    ///
+    /// QUIC dials from its listening port. So if both nodes do that, each one's firewall takes the other's dial for an answer.
+    pub(crate) fn fall_back(&mut self, dial: &Dial) -> Option<Multiaddr> {
+        let Target::Found(peer) = &dial.target else { return None };
+        if self.connected.contains(peer) {
+            return None;
+        }
+        self.found.fall_back(peer, &dial.address)
     }
 
     /// Notes that a dial has led to this peer. [`Dialer::connected`] is called as well.

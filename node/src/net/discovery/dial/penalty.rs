@@ -27,6 +27,8 @@ const MAX_PAUSE: Duration = Duration::from_secs(5 * 60);
 const HOST_FAILURES_TO_PAUSE: u32 = 4;
 /// The same for one port.
 const PORT_FAILURES_TO_PAUSE: u32 = 1;
+/// How many peers on a host are exempt from its pauses, until the host answers.
+const MAX_EXEMPTIONS: u32 = 3;
 /// How long after the end of its pause a failure is forgotten.
 const FORGET_AFTER: Duration = Duration::from_secs(10 * 60);
 /// How many ports and how many hosts are remembered.
@@ -42,6 +44,7 @@ pub(super) struct Penalties {
 #[derive(Debug)]
 struct Penalty {
     failures: u32,
+    exemptions: u32,
     /// The end of the pause. Before the first pause, the time of the first announcement or failure.
     until: Instant,
 }
@@ -65,6 +68,17 @@ impl Penalties {
     /// Notes when a peer is first announced on this host, which decides the host's rank.
     pub(super) fn announced(&mut self, now: Instant, host: IpAddr) {
         get_or_add(&mut self.hosts, now, host);
+    }
+
+    /// Returns whether a peer that is announced at another peer's address gets one dial, whatever became of the dials to
+    /// that other peer. Each start of a program has a new peer id, and the last one may have ended before it was reached.
+    pub(super) fn take_exemption(&mut self, address: &Multiaddr) -> bool {
+        let Some(host) = ip(address).and_then(|ip| self.hosts.get_mut(&ip)) else { return false };
+        if host.exemptions >= MAX_EXEMPTIONS {
+            return false;
+        }
+        host.exemptions += 1;
+        true
     }
 
     /// Returns the rank of a host. The host with the lowest rank is tried first.
@@ -112,7 +126,7 @@ fn get_or_add<K: Ord + Clone>(penalties: &mut SortedMap<K, Penalty>, now: Instan
             penalties.remove(&least);
         }
     }
-    penalties.entry(key).or_insert(Penalty { failures: 0, until: now })
+    penalties.entry(key).or_insert(Penalty { failures: 0, exemptions: 0, until: now })
 }
 
 fn note_failure<K: Ord + Clone>(

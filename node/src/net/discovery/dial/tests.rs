@@ -1,7 +1,6 @@
 use super::{
     found::{
-        FORGET_AFTER, MAX_ADDRESSES, MAX_KNOWN, MAX_ON_HOST, MAX_UNSURE, NEWCOMER_DELAY, WELL_CONNECTED, YIELD_DELAY,
-        YIELD_DELAY_IN_CROWD,
+        FIRST_YIELD_DELAY, FORGET_AFTER, MAX_ADDRESSES, MAX_KNOWN, MAX_ON_HOST, MAX_UNSURE, NEWCOMER_DELAY, YIELD_DELAY,
     },
     *,
 };
@@ -45,19 +44,20 @@ fn the_lower_id_dials_at_once_and_the_higher_one_waits() {
     dialer.note_announced(now, AnnouncedBy::Network, lower, &addr("/ip4/10.0.0.2/tcp/1"));
     assert_eq!(dialer.next(now).unwrap().target, Target::Found(higher));
     assert_eq!(dialer.next(now), None);
-    assert_eq!(dialer.deadline(now), Some(now + YIELD_DELAY));
-    assert_eq!(dialer.next(now + YIELD_DELAY).unwrap().target, Target::Found(lower));
+    assert_eq!(dialer.deadline(now), Some(now + FIRST_YIELD_DELAY));
+    assert_eq!(dialer.next(now + FIRST_YIELD_DELAY).unwrap().target, Target::Found(lower));
 }
 
 #[test]
-fn higher_id_with_many_peers_waits_less() {
-    let (mut dialer, now, _, lower) = setup();
-    for _ in 0..WELL_CONNECTED {
-        dialer.connected(now, PeerId::random(), &addr(SOMEWHERE));
+fn only_a_few_restarts_are_dialled_while_a_dial_to_their_host_hangs() {
+    let (mut dialer, start, ..) = setup();
+    let mut dials = 0;
+    for second in 0..10 {
+        let now = start + second * SECOND;
+        dialer.note_announced(now, AnnouncedBy::Network, PeerId::random(), &addr(SOMEWHERE));
+        dials += std::iter::from_fn(|| dialer.next(now + FIRST_YIELD_DELAY)).count();
     }
-    dialer.note_announced(now, AnnouncedBy::Network, lower, &addr("/ip4/10.0.0.2/tcp/1"));
-    assert_eq!(dialer.next(now), None);
-    assert_eq!(dialer.next(now + YIELD_DELAY_IN_CROWD).unwrap().target, Target::Found(lower));
+    assert_eq!(dials, 4);
 }
 
 #[test]
