@@ -41,7 +41,6 @@ fn forced_backup_asks_nothing() {
     for (name, script) in SCRIPTS {
         let path = user_file(&machine, name, b"no backup");
         let screen = start_as_job(&ann, script, &["backup", path.to_str().unwrap(), "--force"]).wait_text("code 0");
-        assert!(screen.contains("--force replaces it"), "{screen}");
         assert!(!screen.contains("[y/N]"), "{screen}");
         assert_ne!(fs::read(path).unwrap(), b"no backup");
     }

@@ -77,7 +77,7 @@ fn new_identity_gives_way_to_a_backup_or_link_after_one_question() {
     fails(&ann, &format!("link {code}"), 3, "--set-aside to stop DistributedChat");
     answer(&ann, &format!("link -\n{code}\r"), "y", "--name ann-before-link");
     assert_eq!(author(&ann), author(&other));
-    fails(&ann, &backup, 0, "another identity");
+    fails(&ann, &backup, 2, "another identity");
 }
 
 #[test]

@@ -170,6 +170,36 @@ fn backup_refuses_slips_and_overwrites_nothing() {
 }
 
 #[test]
+fn backup_is_replaced_neither_by_another_identity_nor_by_an_export() {
+    let BackupFixture { ann, folder, file, new } = BackupFixture::saved();
+    let saved = fs::read(&file).unwrap();
+    said(&new, &["send", "lobby", "who am I?"]);
+    assert_fails(&new, &["backup", &file, "--force"], 2, "another identity");
+    let link = folder.join("link");
+    std::os::unix::fs::symlink(&file, &link).unwrap();
+    for path in [&file, link.to_str().unwrap()] {
+        assert_fails(&ann, &["export", "lobby", "-o", path], 2, "is a backup");
+    }
+    let key = ann.profile_dir().join("key");
+    assert_fails(&ann, &["export", "lobby", "-o", key.to_str().unwrap()], 2, "a file of a profile");
+    assert!(fs::read(&file).unwrap() == saved);
+}
+
+#[test]
+fn backup_of_a_retired_key_is_replaced_once_retire_is_finished() {
+    let BackupFixture { ann, file, new, .. } = BackupFixture::saved();
+    said(&ann, &["retire", "--yes"]);
+    let unfinished = ann.profile_dir().join("retiring.json");
+    fs::write(&unfinished, "").unwrap();
+    assert_fails(&ann, &["backup", &file, "--force"], 2, "until `retire` is finished");
+    fs::remove_file(unfinished).unwrap();
+
+    said(&ann, &["backup", &file, "--force"]);
+    said(&new, &["restore", &file]);
+    assert_eq!(said(&new, &["id"])[0]["author"], said(&ann, &["id"])[0]["author"]);
+}
+
+#[test]
 fn restore_never_overwrites_a_profile() {
     let BackupFixture { ann, file, new, .. } = BackupFixture::saved();
     said(&ann, &["send", "lobby", "newer"]);
@@ -211,6 +241,8 @@ fn restore_names_other_kinds_of_file() {
     later[522] = b'2';
     fs::write(file, later).unwrap();
     assert_fails(new, &["restore", file], 2, "newer version");
+    assert_fails(ann, &["backup", file, "--force"], 2, "whose identity cannot be read");
+    fs::remove_file(file).unwrap();
     said(ann, &["export", "lobby", "-o", file]);
     assert_fails(new, &["restore", file], 2, "distchat import");
     fs::write(file, "").unwrap();

@@ -182,7 +182,7 @@ async fn start(
             };
         }
         Some(Verb::Backup(backup)) => {
-            let command = async |job, reports: &mut _| backup.run(job, &context, reports).await;
+            let command = async |job, reports: &mut _| backup.run(job, reports).await;
             return Box::pin(BackupJob::run(config(args), printer()?, signals, command)).await;
         }
         Some(Verb::Restore(restore)) => {

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use distchat_client::base::stdio::output::OutputClosed;
 use distchat_client::execute::slash::room_name;
+use distchat_client::features::files::{blocking, secrets};
 use distchat_client::features::private::roll;
 use distchat_client::features::private::via::gaps;
 use distchat_client::model::command::Command;
@@ -30,7 +31,7 @@ pub(crate) struct Export {
     #[arg(value_name = "ROOM", value_parser = room_name::parse)]
     pub(super) target: RoomName,
 
-    /// Write to this file instead of stdout; an existing file is replaced once everything is written
+    /// Write to this file instead of stdout; an existing file is replaced once everything is written, unless it is a backup
     #[arg(short, long, value_name = "FILE")]
     output: Option<PathBuf>,
 }
@@ -94,6 +95,9 @@ impl Export {
         let output = self.output.as_ref().filter(|path| *path != Path::new("/dev/stdout"));
         if output.is_none() && std::io::stdout().is_terminal() {
             return Err(Failure::usage("the output is binary: write it to a file with -o FILE".to_owned()));
+        }
+        if let Some(path) = output.cloned() {
+            blocking(move || secrets::check_replaceable(&path)).await?;
         }
         // This opens the room, and fails if it is not stored here.
         context.run(Some(&self.target), Command::Visit).await?;

@@ -139,7 +139,7 @@ pub fn profile_options(directory: &Path) -> Option<String> {
 
 /// Returns the names of the profiles that `retire` has set aside next to this one, or `None` if that folder cannot be
 /// read. Blocks.
-fn retired_profiles(directory: &Path) -> Option<Vec<String>> {
+pub fn retired_profiles(directory: &Path) -> Option<Vec<String>> {
     let profile = directory.file_name()?.to_str()?;
     let siblings = fs::read_dir(directory.parent()?).ok()?.flatten();
     let names = siblings.filter_map(|sibling| sibling.file_name().into_string().ok());

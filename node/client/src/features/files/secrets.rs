@@ -1,4 +1,4 @@
-//! What is never shared: a profile, and its backup. Everything here that takes a path blocks.
+//! What is never shared or overwritten: a profile, and its backup. Everything here that takes a path blocks.
 //!
 //! A profile holds a key, secrets, and the upload that is being written. It is recognised by its files, so this holds for all
 //! profiles, wherever they are and whichever process uses them.
@@ -74,6 +74,30 @@ pub fn check_start(name: impl std::fmt::Display, start: &[u8]) -> Result<(), Pro
     }
     let why = format!("{name} is a backup of a profile, with its key and its private rooms, so nothing was shared");
     Err(Problem::new("in-profile", why))
+}
+
+/// Whether a path leads to a backup. This opens the file, so the caller must have checked that it is in no profile.
+pub fn is_backup(path: &Path) -> io::Result<bool> {
+    if !path.is_file() {
+        return Ok(false);
+    }
+    let start = read_start(File::open(path)?)?;
+    Ok(start == BACKUP_START)
+}
+
+/// Refuses to write over a backup, or over a file of a profile. Either may be the only copy of a key.
+pub fn check_replaceable(path: &Path) -> Result<(), Problem> {
+    if !path.is_file() {
+        return Ok(());
+    }
+    let what = if check_outside(path).is_err() {
+        "a file of a profile"
+    } else if is_backup(path).map_err(unreadable(path))? {
+        "a backup of a profile"
+    } else {
+        return Ok(());
+    };
+    Err(Problem::new("in-profile", format!("{} is {what}, and is not replaced: choose another name", path.display())))
 }
 
 /// Refuses a file that is a backup. This opens the file, so the caller must have checked that it is in no profile.

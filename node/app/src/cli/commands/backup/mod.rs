@@ -37,16 +37,6 @@ pub(crate) struct BackupJob {
 }
 
 impl BackupJob {
-    /// Whether a backup has this profile's key, or `None` if either cannot be read. Blocks.
-    fn has_same_key(&self, backup: &Path) -> Option<bool> {
-        let file = File::open(backup).ok()?;
-        // Without a valid label, the file is no backup.
-        archive::label(&file).ok()?;
-        let theirs = archive::peek(&file, KEY)?;
-        let own = fs::read_to_string(self.directory.join(KEY)).ok()?;
-        Some(theirs.trim().eq_ignore_ascii_case(own.trim()))
-    }
-
     /// Runs a command, and prints its reports. After one signal the command may clean up; a second ends it at once.
     pub(crate) async fn run(
         config: Config,
@@ -100,6 +90,16 @@ impl BackupJob {
             self.check_not_interrupted()
         }
     }
+}
+
+/// Whether a backup has the key of a profile, or `None` if either cannot be read. Blocks.
+fn has_key_of(backup: &Path, profile: &Path) -> Option<bool> {
+    let file = File::open(backup).ok()?;
+    // Without a valid label, the file is no backup.
+    archive::label(&file).ok()?;
+    let theirs = archive::peek(&file, KEY)?;
+    let own = fs::read_to_string(profile.join(KEY)).ok()?;
+    Some(theirs.trim().eq_ignore_ascii_case(own.trim()))
 }
 
 fn interrupted() -> Failure {

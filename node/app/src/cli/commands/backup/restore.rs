@@ -49,7 +49,7 @@ impl Restore {
         reports: &mut Vec<Report>,
     ) -> Result<(), Failure> {
         let opened = block_in_place(|| self.open()).map_err(|why| self.refused(&job, why))?;
-        if block_in_place(|| job.has_same_key(&self.file)) == Some(true) {
+        if block_in_place(|| super::has_key_of(&self.file, &job.directory)) == Some(true) {
             context.notice(
                 "this backup is a copy of the profile that is already here, and lacks what happened since it was made. \
                  Use only one of the two, or others are told that you write from two places",

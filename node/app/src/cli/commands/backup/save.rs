@@ -8,8 +8,8 @@ use clap::Args;
 use distchat_client::base::clock;
 use distchat_client::base::system::owner_only;
 use distchat_client::features::backup::record::{self, BackupRecord};
-use distchat_client::features::devices::old_key::RETIRING_FILE;
-use distchat_client::features::files::secrets::check_no_profile;
+use distchat_client::features::devices::old_key::{RETIRING_FILE, retired_profiles};
+use distchat_client::features::files::secrets::{check_no_profile, is_backup};
 use distchat_client::model::report::{BackupReport, Report};
 use distchat_client::rpc::exit::{DAMAGED, Failure, NOTHING};
 use distchat_node::durable::sync_name;
@@ -18,8 +18,8 @@ use tokio::task::block_in_place;
 
 use super::archive::{BackupWriter, Label};
 use super::scratch::Scratch;
-use super::{BackupJob, FILES, HISTORY, KEY, blocking};
-use crate::cli::commands::{progress::ProgressDisplay, service::NodelessContext};
+use super::{BackupJob, FILES, HISTORY, KEY, blocking, has_key_of};
+use crate::cli::commands::progress::ProgressDisplay;
 
 /// Save your whole profile to a file.
 ///
@@ -34,7 +34,7 @@ pub(crate) struct Backup {
     #[arg(long)]
     no_files: bool,
 
-    /// Replace FILE if it exists, once everything is written
+    /// Replace FILE if it exists, once everything is written; a backup of another identity is never replaced
     #[arg(long)]
     force: bool,
 }
@@ -48,31 +48,35 @@ struct ProfileFile {
 }
 
 impl Backup {
-    pub(in crate::cli) async fn run(
-        self,
-        job: BackupJob,
-        context: &NodelessContext<'_>,
-        reports: &mut Vec<Report>,
-    ) -> Result<(), Failure> {
+    pub(in crate::cli) async fn run(self, job: BackupJob, reports: &mut Vec<Report>) -> Result<(), Failure> {
         block_in_place(|| self.check(&job))?;
-        // An existing file passes that check only with `--force`.
-        if let Some(overwrite_warning) = block_in_place(|| self.overwrite_warning(&job)) {
-            context.notice(&format!("{} {overwrite_warning}; --force replaces it", self.file.display()));
-        }
         reports.extend(blocking(move || self.write(&job)).await?);
         Ok(())
     }
 
-    /// Describes the file that would be replaced. A missing or empty file needs no warning, nor does a backup of this key.
-    fn overwrite_warning(&self, job: &BackupJob) -> Option<&'static str> {
-        if self.file.metadata().ok()?.len() == 0 {
+    /// Says why the existing file must stay, even with `--force`. It may be the only copy of a key.
+    fn reason_to_keep(&self, job: &BackupJob) -> Option<&'static str> {
+        match is_backup(&self.file) {
+            Ok(true) => {}
+            Ok(false) => return None,
+            Err(_) => return Some("cannot be read, and may be the backup of another identity: choose another name"),
+        }
+        let Some(is_own) = has_key_of(&self.file, &job.directory) else {
+            return Some("is a backup whose identity cannot be read: choose another name, or delete it first");
+        };
+        if is_own {
             return None;
         }
-        match job.has_same_key(&self.file) {
-            Some(true) => None,
-            Some(false) => Some("is the backup of another identity, and may be the only way back into its teams"),
-            None => Some("cannot be recognised as a backup of this identity"),
+        let retired = retired_profiles(&job.directory).unwrap_or_default();
+        let has_key = |name: &String| has_key_of(&self.file, &job.directory.with_file_name(name)) == Some(true);
+        if !retired.iter().any(has_key) {
+            return Some(
+                "is the backup of another identity, and is not replaced: `distchat restore` brings that identity back. To \
+                 back up this one, choose another name",
+            );
         }
+        let is_retiring = job.directory.join(RETIRING_FILE).exists();
+        is_retiring.then_some("has your old key, which is needed until `retire` is finished: choose another name")
     }
 
     fn write(&self, job: &BackupJob) -> Result<Vec<Report>, Failure> {
@@ -162,6 +166,8 @@ impl Backup {
             "is a folder: give the name of a file in it"
         } else if existing.as_ref().is_some_and(|metadata| !metadata.is_file()) {
             "is not a plain file: choose another name"
+        } else if let Some(reason) = self.reason_to_keep(job) {
+            reason
         } else if existing.is_some() && !self.force {
             "exists: choose another name, or replace it with --force"
         } else {
