@@ -27,7 +27,8 @@ pub(super) fn shared(launch: &Launch) -> Vec<String> {
 
 /// Returns the files in the newest archive.
 fn archived(launch: &Launch) -> Vec<String> {
-    let saved = run(launch, &["get", "general", "-o", path_text(&folder(launch, "in"))]).remove(0);
+    let to = tempfile::tempdir().unwrap();
+    let saved = run(launch, &["get", "general", "-o", path_text(to.path())]).remove(0);
     let listed = Command::new("tar").args(["tf", saved["path"].as_str().unwrap()]).output().unwrap().stdout;
     let paths = String::from_utf8(listed).unwrap();
     let below_top_folder = paths.lines().filter_map(|path| path.split_once('/')).map(|(_top, path)| path.to_owned());
@@ -55,7 +56,7 @@ fn line_mode_shares_several_files_and_keeps_captions() {
     let here = tree(&machine.chat("user"), "here", &FILES);
     let cases = [
         ("a.txt b.txt --", &["a.txt:", "b.txt:"][..], "2 files, 10 B: a.txt, b.txt"),
-        ("a.txt notes", &["a.txt:notes"], "put -- after the last"),
+        ("a.txt notes", &[], "put -- after the last"),
         ("a.* b.*", &["a.txt:", "b.txt:"], "2 files"),
         ("a.txt --exlude x", &[], "--exlude is not understood"),
         ("'My Pictures' day one --exclude c.JPG", &[], "--exclude is not understood"),
@@ -65,12 +66,13 @@ fn line_mode_shares_several_files_and_keeps_captions() {
         ("*.TXT", &[], "no file matches *.TXT"),
         ("*.txt", &["a.txt:", "b.txt:"], "2 files"),
         ("*.txt a.txt --exclude b.*", &["a.txt:"], "excluded: b.txt"),
+        (".*.txt", &["_.hidden.txt:"], "1 file"),
         ("My Pictures/*.JPG day one", &["c.JPG:day one"], "1 file"),
         ("notes *.txt -- all of it", &["notes:all of it", "a.txt:", "b.txt:"], "3 files"),
-        ("a.txt notes for Friday", &["a.txt:notes for Friday"], "put -- after the last"),
-        ("notes *.txt", &["notes:*.txt"], "put -- after the last"),
-        ("notes a.txt b.*", &["notes:a.txt b.*"], "put -- after the last"),
-        ("notes /proc/self/cwd/*.txt", &["notes:/proc/self/cwd/*.txt"], "put -- after the last"),
+        ("a.txt notes for Friday", &[], "put -- after the last"),
+        ("notes *.txt", &[], "put -- after the last"),
+        ("notes a.txt b.*", &[], "put -- after the last"),
+        ("notes /proc/self/cwd/*.txt", &[], "put -- after the last"),
         ("notes *.txt --", &["notes:", "a.txt:", "b.txt:"], "3 files"),
         ("a.txt -- b.txt", &["a.txt:b.txt"], ""),
         ("a.txt -- see page 2", &["a.txt:-- see page 2"], ""),
@@ -164,14 +166,23 @@ fn exclusions_take_names_and_paths_and_must_match() {
 const PROJECT: [&str; 5] = [".env", ".git/config", "a.log", "src/a.log", "src/main.rs"];
 
 #[test]
-fn hidden_files_are_mentioned_and_patterns_exclude() {
+fn hidden_files_stay_out_unless_asked_for_and_patterns_exclude() {
     let ann = Machine::loopback().chat("ann").room("general").start();
     let launch = ann.launch();
     let proj = tree(ann.launch(), "proj", &PROJECT);
     let share = |words: &[&str]| command(launch, &[&["share", "general", path_text(&proj)], words].concat()).run(b"");
-    assert_exit(&share(&[]), 0, "hidden files are included: .env, .git;");
+    assert_exit(&share(&[]), 0, "hidden files are left out: .env, .git; --hidden shares them");
+    assert_eq!(archived(launch), ["a.log", "src", "src/a.log", "src/main.rs"]);
+    ann.ask(&format!("/share {}", proj.display()), "shared");
+    assert_eq!(archived(launch).len(), 4);
+    ann.ask(&format!("/share {} --hidden", proj.display()), "shared");
     assert_eq!(archived(launch).len(), 7);
-    assert_exit(&share(&["--exclude", ".git/", "--exclude", "*.log"]), 0, "excluded: .git, a.log, src/a.log");
+    run(launch, &["share", "general", path_text(&proj.join(".env")), path_text(&proj.join(".git"))]);
+    assert_eq!(archived(launch), ["config"]);
+    assert!(shared(launch).contains(&"_.env:".to_owned()));
+
+    let excluding = share(&["--hidden", "--exclude", ".git/", "--exclude", "*.log"]);
+    assert_exit(&excluding, 0, "excluded: .git, a.log, src/a.log");
     assert_eq!(archived(launch), [".env", "src", "src/main.rs"]);
     assert_exit(&share(&["--exclude", "[a"]), 2, "matches nothing");
     ann.ask(&format!("/share {} --exclude .* --exclude=src/*.log", proj.display()), "shared");
@@ -192,14 +203,14 @@ fn skipping_unreadable_files_is_offered() {
     }
     let share = command(&launch, &["share", "general", path_text(&proj)]);
     assert_exit(&share.clone().run(b""), 2, "src (permission denied); --skip-unreadable shares the rest");
-    assert_exit(&share.options(["--skip-unreadable"]).run(b""), 0, "left out, since it cannot be read");
+    assert_exit(&share.options(["--skip-unreadable", "--hidden"]).run(b""), 0, "left out, since it cannot be read");
     assert_eq!(archived(&launch), [".env", ".git", ".git/config"]);
 
     fs::write(proj.join("new"), "").unwrap();
     let ann = sit(launch.clone(), WIDE);
     enter(&ann, &format!("/share {} ", proj.display()));
     ann.wait_text("a.log (permission denied)");
-    answer(&ann, 2, "share the rest, but no hidden files");
+    answer(&ann, 1, "share the rest");
     eventually("it is shared", || shared(&launch).len() == 2);
     assert_eq!(archived(&launch), ["new"]);
 }

@@ -3,7 +3,7 @@
 use std::{fs, path::PathBuf, process::Command};
 
 use distchat_tests::{
-    Chat, Machine, PATIENCE,
+    Chat, Machine, PATIENCE, Terminal,
     helpers::{
         chats::pair,
         command::{command, run},
@@ -78,13 +78,34 @@ fn folder_goes_as_one_archive_without_what_its_links_lead_to() {
 }
 
 #[test]
+fn script_fails_beside_other_content_under_the_name() {
+    let chat = Machine::loopback().chat("ann").room("general").start();
+    let ann = chat.launch();
+    let saved = folder(ann, "in");
+    share(ann, "general", "r.csv", 1000);
+    // The same content is no reason to fail.
+    get(ann, "general", "r.csv", 1000);
+    get(ann, "general", "r.csv", 1000);
+
+    share(ann, "general", "r.csv", 1001);
+    share(ann, "general", "s.csv", 1002);
+    assert_exit(&getting(ann, "general", "r.csv").run(b""), 2, "r.csv is not saved");
+    assert_exit(&getting(ann, "general", "r.csv").options(["s.csv"]).run(b""), 2, "1 of 2 files");
+    assert_eq!(chat.ask(&format!("/get r.csv {}", saved.display()), "error")["code"], "file-exists");
+    assert_eq!(names(&saved), ["r.csv", "s.csv"]);
+    assert!(fs::read(saved.join("r.csv")).unwrap() == content(1000));
+}
+
+#[test]
 fn existing_files_are_never_replaced() {
     let ann = Machine::loopback().chat("ann").options(["--linger", "0"]);
     let id = share(&ann, "general", "a.tar.gz", 1000)["id"].clone();
     let saved = folder(&ann, "in");
     fs::write(saved.join("a.tar.gz"), "mine").unwrap();
     std::os::unix::fs::symlink("target", saved.join("a (1).tar.gz")).unwrap();
-    get(&ann, "general", &id.as_str().unwrap()[..8], 1000);
+    let by_id = command(&ann, &["get", "general", &id.as_str().unwrap()[..8], "-o", path_text(&saved)]);
+    assert_eq!(Terminal::start_typed(by_id, (200, 20)).wait_exit(), Some(0));
+    assert!(fs::read(saved.join("a (2).tar.gz")).unwrap() == content(1000));
     assert_exit(&command(&ann, &["get", "general", "-o", path_text(&saved.join("a.tar.gz"))]).run(b""), 2, "exists");
     assert_eq!(names(&saved), ["a (1).tar.gz", "a (2).tar.gz", "a.tar.gz"]);
     assert_eq!(fs::read_to_string(saved.join("a.tar.gz")).unwrap(), "mine");

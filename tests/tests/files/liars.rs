@@ -127,7 +127,7 @@ fn harmful_names_stay_inside_the_folder() {
     for name in ["../x", "/etc/y", "CON", ".bashrc", "-rf", &long, "a\x1b[2J\nb", "تقرير.pdf", "x"] {
         get(ann.launch(), "general", &forge(&ann, name, real), 1000);
     }
-    let expected = ["_-rf", "_.bashrc", "_CON", "a_[2J_b", "x", "x (1)", "y", "تقرير.pdf", &"語".repeat(80)];
+    let expected = ["_-rf", "_.bashrc", "_CON", "a_[2J_b", "x", "y", "تقرير.pdf", &"語".repeat(80)];
     assert_eq!(names(&folder(ann.launch(), "in")), expected);
 }
 

@@ -7,7 +7,7 @@ use distchat_tests::{
     helpers::{
         command::{run, texts},
         disk::contains,
-        files::user_file,
+        files::{AVI, user_file},
         screen::{WIDE, answer, cancel, enter, sit, wait_typed},
     },
 };
@@ -132,18 +132,20 @@ fn delete_cancels_a_share_in_the_chat() {
 }
 
 #[test]
-fn chat_offers_to_remove_a_position() {
+fn chat_removes_a_position_unless_it_is_asked_for() {
     let machine = Machine::loopback();
     let one = user_file(&machine, "trip/one.jpg", &photo());
     let ann = sit(machine.chat("ann").room("general"), WIDE);
     let two = user_file(&machine, "two.jpg", &photo());
-    for (path, name, label, stays) in [
-        (&*one, "one.jpg", "without the position", false),
-        (one.parent().unwrap(), "trip.tar", "without the position", false),
-        (&*two, "two.jpg", "with the position", true),
+    for (path, option, name, stays) in [
+        (&*one, "", "one.jpg", false),
+        (one.parent().unwrap(), "", "trip.tar", false),
+        (&*two, "--keep-position", "two.jpg", true),
     ] {
-        enter(&ann, &format!("/share {}", path.display()));
-        answer(&ann, label);
+        enter(&ann, &format!("/share {} {option}", path.display()));
+        if path.is_dir() {
+            answer(&ann, "  share  ");
+        }
         ann.wait_text(&format!("[file] {name}"));
         let shared = content(&machine, &machine.chat("ann"), name);
         assert_eq!(contains(&shared, POSITION), stays, "{name}");
@@ -151,15 +153,20 @@ fn chat_offers_to_remove_a_position() {
         assert!(contains(&shared, "pixels"), "{name}");
     }
     assert_eq!(fs::read(one).unwrap(), photo());
+
+    enter(&ann, &format!("/share {}", user_file(&machine, "a.avi", AVI).display()));
+    ann.wait_text("may have a GPS position");
+    answer(&ann, "  share  ");
+    ann.wait_text("[file] a.avi");
 }
 
 #[test]
-fn line_mode_tells_of_a_position() {
+fn line_mode_removes_a_position() {
     let machine = Machine::loopback();
     let path = user_file(&machine, "one.jpg", &photo());
     let ann = machine.chat("ann").options(["--linger", "0"]);
     let finished = ann.clone().room("general").run(format!("/share {}\n", path.display()).as_bytes());
     assert_eq!(finished.code, Some(0), "{finished:?}");
-    assert!(finished.stderr.concat().contains("has a GPS position"), "{finished:?}");
-    assert_eq!(content(&machine, &ann, "one.jpg"), photo());
+    assert!(finished.stderr.concat().contains("without the GPS position: one.jpg"), "{finished:?}");
+    assert!(!contains(&content(&machine, &ann, "one.jpg"), POSITION));
 }

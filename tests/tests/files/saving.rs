@@ -3,7 +3,7 @@
 use std::{fs, io::Write, os::unix::fs::FileExt, process::Command};
 
 use distchat_tests::{
-    Chat, Machine, PATIENCE,
+    Chat, Machine, PATIENCE, Terminal,
     helpers::{
         chats::pair,
         command::{command, run},
@@ -38,7 +38,7 @@ fn volume_without_hard_links_takes_files_and_folders() {
     std::os::unix::fs::symlink("README", proj.join("link")).unwrap();
     run(ann, &["share", "general", path_text(&proj)]);
     assert_exit(&command(ann, &["get", "general", "proj", "--extract", "-o", to]).run(b""), 0, "proj/link");
-    assert_eq!(names(stick.path()), ["a (1).txt", "a.txt", "b.txt", "proj"]);
+    assert_eq!(names(stick.path()), ["a.txt", "b.txt", "proj"]);
     assert_eq!(names(&stick.path().join("proj")), ["README", "readme (1)"]);
 }
 
@@ -250,10 +250,13 @@ fn folder_is_unpacked_beside_what_exists() {
     {
         std::os::unix::fs::symlink(target, proj.join(link)).unwrap();
     }
-    run(ann, &["share", "general", path_text(&proj)]);
+    run(ann, &["share", "general", path_text(&proj), "--hidden"]);
     fs::create_dir(to.join("proj")).unwrap();
-    let finished = command(ann, &["get", "general", "proj", "--extract", "-o", path_text(&to)]).run(b"");
-    assert_exit(&finished, 0, "left out of proj.tar: proj/absolute, proj/around, proj/up");
+    let extracting = command(ann, &["get", "general", "proj", "--extract", "-o", path_text(&to)]);
+    assert_exit(&extracting.clone().run(b""), 2, "its name is taken");
+    let mut person = Terminal::start_typed(extracting, (400, 20));
+    person.wait_text("left out of proj.tar: proj/absolute, proj/around, proj/up");
+    assert_eq!(person.wait_exit(), Some(0));
     let new = to.join("proj (1)");
     assert_eq!(names(&to), ["proj", "proj (1)"]);
     assert_eq!(names(&to.join("proj")), [""; 0]);

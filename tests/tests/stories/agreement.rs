@@ -72,8 +72,10 @@ impl Comparison<'_> {
     /// An export leaves out direct and disappearing messages, and names the files that it could not get.
     fn export(&mut self) -> Option<String> {
         let directory = self.world.path(self.computer, "export");
-        let words = ["team", "export", "acme", &directory, "--linger", "0"];
-        let outcome = self.world.ask(self.computer, &words, "").expect_success();
+        let words = ["team", "export", "acme", &directory, "--private", "--linger", "0"];
+        let outcome = self.world.ask(self.computer, &words, "");
+        let is_incomplete = outcome.code == Some(7) && outcome.stderr.contains("the export is saved");
+        assert!(outcome.is_success() || is_incomplete, "{}", outcome.stderr);
         let mut exported = BTreeSet::new();
         for list in files_below(Path::new(&directory)).iter().filter(|file| file.ends_with("messages.jsonl")) {
             for line in fs::read_to_string(list).unwrap().lines() {

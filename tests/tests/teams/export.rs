@@ -8,12 +8,12 @@ use std::{
 use distchat_tests::{
     Browser, Launch, Machine, Terminal,
     helpers::{
-        command::{assert_has, find_line, first_of_kind, run, run_plain, texts},
+        command::{assert_has, attempt, find_line, first_of_kind, run, run_plain, texts},
         disk::files_below,
         files::{get, share},
         page::Server,
         team::{GENERAL, create_team},
-        wait::eventually,
+        wait::{eventually, wait_event},
     },
     skip,
 };
@@ -126,6 +126,7 @@ fn export_has_what_members_see_and_names_the_rest() {
     let summary = ann.ask(&format!("/team export acme {}", second.display()), "team_exported");
     assert_eq!(summary["left_out"]["files"], 1);
     assert_has(&read(second.join("missing-files.txt")), "lost.bin");
+    assert_eq!(wait_event(&ann, "error")["code"], "unconfirmed");
 }
 
 #[test]
@@ -148,7 +149,7 @@ fn export_evicts_no_download_and_skips_files_that_the_volume_refuses() {
     // Ann still has her download, and of the export's copies only the last.
     bob.stop();
     let alone = machine.directory().join("alone");
-    assert_eq!(export(ann.launch(), &alone)["files"], 2);
+    assert_has(&run_plain(ann.launch(), &["team", "export", "acme", alone.to_str().unwrap()], "", 7), "and 2 files");
     for name in ["first.bin", "second.bin"] {
         assert_has(&read(alone.join("missing-files.txt")), name);
     }
@@ -157,10 +158,12 @@ fn export_evicts_no_download_and_skips_files_that_the_volume_refuses() {
     let script = r#"trap '' XFSZ; ulimit -f 2048; exec distchat team export acme "$0""#;
     let stick = machine.directory().join("stick");
     let output = ann.launch().shell("sh").args(["-c", script]).arg(&stick).output().unwrap();
-    assert!(output.status.success(), "{output:?}");
+    assert_eq!(output.status.code(), Some(7), "{output:?}");
     assert_has(&read(stick.join("missing-files.txt")), "kept.bin");
     assert_eq!(messages(&stick).len(), messages(&alone).len());
 
+    // With Bob out of the team, his missing files can never come, so they are no failure.
+    attempt(ann.launch(), &["team", "remove", "acme", "bob", "--yes"]);
     // Without a folder for downloads, the export goes to the home folder, and not to the current one.
     let script = "unset DISTCHAT_DOWNLOAD_DIR XDG_DOWNLOAD_DIR; distchat team export acme && ls ~/acme-*/index.html";
     let output = ann.launch().shell("sh").args(["-c", script]).current_dir(&stick).output().unwrap();
@@ -224,6 +227,7 @@ fn page_exports_by_mouse_and_a_browser_reads_the_result() {
     let server = Server::start(ann.clone(), &[]);
     run(&ann, &["team", "create", "acme"]);
     run(&ann, &["send", GENERAL, MARKUP]);
+    run(&ann, &["team", "room", "acme/deal", "--private"]);
 
     let mut browser = Browser::open(host, &server.url, (1280, 800));
     browser.click_on(".team-name button");
@@ -232,6 +236,11 @@ fn page_exports_by_mouse_and_a_browser_reads_the_result() {
     browser.wait_text_in(".results", "acme is exported");
 
     let index = files_below(&downloads).into_iter().find(|path| path.ends_with("index.html")).unwrap();
+    assert!(!read(index.clone()).contains("deal"));
+    browser.click_text_in("#dialog", "Include my private rooms and group messages");
+    browser.click("Export all rooms");
+    browser.wait_text_in(".results", "with 2 rooms");
+
     browser.goto(&format!("file://{}", index.display()));
     browser.click_on("section h3 a");
     browser.wait_text_in("article", "<script>alert(\"x\")</script>");

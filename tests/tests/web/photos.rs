@@ -62,7 +62,7 @@ fn photo_of_a_guest_always_loses_its_position() {
     let (address, code) = parts(&server.guest_url);
     let guest = cookie(request(address, &format!("POST /join?code={code}&name=Cem"), &[]));
     let length = format!("Content-Length: {}", with.len());
-    let target = "POST /file?room=general&name=photo.jpg&remove_position=false";
+    let target = "POST /file?room=general&name=photo.jpg&keep_position=true";
     let (status, _) = request_with(address, target, &[&guest, &length], &with);
     assert_eq!(status, 204);
     assert!(fetched(&launch, "photo.jpg") == without);

@@ -18,7 +18,7 @@ use crate::features::files::export::{self, ExportProgress, ExportRequest};
 use crate::features::files::get::SaveTarget;
 use crate::features::files::plan::SharePlan;
 use crate::features::files::report::FileReport;
-use crate::features::files::{FileAction, TransferProgress, blocking, downloads, find, share};
+use crate::features::files::{FileAction, TransferProgress, blocking, downloads, find, share, source};
 use crate::model::policy::Policy;
 use crate::model::question;
 use crate::model::report::Report;
@@ -205,7 +205,7 @@ impl TransferJob {
             FileAction::Send(plan) => return self.send(plan, reports).await,
             FileAction::Get(text) => return self.get(text.unwrap_or_default()).await,
             FileAction::Cancel(which) => self.cancel(which).await?,
-            FileAction::Export(request) => self.export(request).await?,
+            FileAction::Export(request) => return self.export(request, reports).await,
             FileAction::List => Report::File(crate::features::files::list(&self.room, LISTED).await?.into()),
         };
         reports.push(report);
@@ -220,15 +220,14 @@ impl TransferJob {
         }
         let line = format!("/share {text}");
         let asks = self.policy.has_dialogs();
-        let is_typed = self.policy.asks_in_doubt();
-        let (mut plan, warnings) = self.read_disk(move || SharePlan::read(&text, asks, is_typed)).await?;
+        let (mut plan, remarks) = self.read_disk(move || SharePlan::read(&text, asks)).await?;
         plan.thread = thread;
-        if asks && !warnings.lines.is_empty() {
-            let question = question::share::before(plan, &warnings, &self.room).await?;
+        if asks && !remarks.is_empty() {
+            let question = question::share::before(plan, &remarks, &self.room).await?;
             reports.push(Report::Question(question.holding(line).into()));
             return Ok(());
         }
-        for text in warnings.lines {
+        for text in remarks {
             self.tell(Report::Notice(text)).await;
         }
         self.send(plan, reports).await
@@ -256,18 +255,22 @@ impl TransferJob {
         // Only the first file gets the caption.
         let mut caption = plan.caption.clone();
         let thread = plan.thread;
+        let mut cleared = Vec::new();
         for source in self.read_disk(move || plan.sources()).await? {
             if let Some(size) = source.size.filter(|size| *size >= MIN_SIZE_TO_ANNOUNCE) {
                 let text = format!("reading {} ({}); /cancel stops that", source.name, ByteSize(size));
                 self.tell(Report::Notice(text)).await;
             }
-            let upload = share::upload(&self.room, source, std::mem::take(&mut caption), &self.stop, |_| {}).await?;
+            let mut upload =
+                share::upload(&self.room, source, std::mem::take(&mut caption), &self.stop, |_| {}).await?;
+            cleared.append(&mut upload.cleared);
             if self.policy.is_person_in_chat() {
                 profile::take_login_name(&self.room).await?;
             }
             let file = share::publish(&self.room, upload, thread, &self.stop).await?;
             reports.push(Report::File(FileReport::Shared { room: self.room.name().clone(), file }.into()));
         }
+        reports.extend(source::removal_notice(cleared).map(Report::Notice));
         Ok(())
     }
 
@@ -280,7 +283,8 @@ impl TransferJob {
             folder => Ok(SaveTarget::Folder(folder.or(usual).unwrap_or_else(downloads::folder))),
         })
         .await?;
-        let mut batch = Batch::new(typed.wanted, target, typed.extracts)?;
+        let is_for_script = !self.policy.asks_in_doubt();
+        let mut batch = Batch::new(typed.wanted, target, typed.extracts, is_for_script)?;
         while let Some(file) = batch.next_file() {
             for report in self.save(&mut batch, file).await? {
                 self.tell(report.into()).await;
@@ -319,22 +323,25 @@ impl TransferJob {
         reports
     }
 
-    async fn export(&self, request: ExportRequest) -> Result<Report, Problem> {
-        let activity = format!("exporting {}", request.team);
+    async fn export(&self, request: ExportRequest, reports: &mut Vec<Report>) -> Result<(), Problem> {
+        let activity = format!("exporting {}", request.team.name);
         self.tell(Report::Notice(format!("{activity}; /cancel in this room stops that"))).await;
         let progress = watch::Sender::new(ExportProgress::default());
         let mut exporting = Box::pin(export::run(self.room.client(), request, self.download_dir.clone(), &progress));
-        loop {
+        let summary = loop {
             match self.stop.run_until_cancelled(timeout(EXPORT_NEWS_INTERVAL, &mut exporting)).await {
                 None => return Err(FileError::Cancelled.into()),
-                Some(Ok(summary)) => return Ok(Report::TeamExported(summary?.into())),
+                Some(Ok(summary)) => break summary?,
                 Some(Err(_elapsed)) => {
                     let ExportProgress { done, of, bytes } = *progress.borrow();
                     let news = format!("{activity}: {done} of {of} messages, and {} of files", ByteSize(bytes));
                     self.tell(Report::Notice(news)).await;
                 }
             }
-        }
+        };
+        let shortfall = summary.shortfall();
+        reports.push(Report::TeamExported(summary.into()));
+        shortfall.map_or(Ok(()), Err)
     }
 
     async fn cancel(&self, which: Option<String>) -> Result<Report, Problem> {

@@ -235,8 +235,8 @@ class Preview {
       ...destination(this.#reader),
       ...(to && { to }),
       caption,
-      remove_position: String(this.#removesPosition.checked),
-      check_position: String(isFromCamera(file) && !this.#agreed.has(file)),
+      keep_position: String(!this.#removesPosition.checked),
+      accept_position: String(this.#agreed.has(file)),
     };
     item.className = "sharing";
     this.#caption.readOnly = true;

@@ -12,7 +12,7 @@ const TOO_MANY_REQUESTS = 429;
 /** @type {WeakMap<File, string>} With the same token, the program shares a file only once. */
 const tokens = new WeakMap();
 
-/** The answer to `check_position` for a file that may keep its GPS position. It was not shared. */
+/** The answer to an upload of a file that may keep its GPS position. It was not shared. */
 export class UncheckedPosition extends Error {
   /**
    * @param {File} file

@@ -11,6 +11,7 @@ const PROGRESS_INTERVAL_MS = 500;
 export function exportSection(dialog, team) {
   const bar = h("progress", { hidden: true, "aria-label": "Exported messages" });
   const files = h("span", { class: "dim", hidden: true });
+  const includesPrivate = h("input", { type: "checkbox" });
 
   async function showProgress() {
     const [done, total, bytes] = await call("team-export-progress");
@@ -25,20 +26,20 @@ export function exportSection(dialog, team) {
     files.textContent = "";
     bar.hidden = files.hidden = false;
     const timer = setInterval(() => showProgress().catch(tryLater), PROGRESS_INTERVAL_MS);
-    await dialog.runAlongside({ do: "export_team", team });
+    await dialog.runAlongside({ do: "export_team", team, includes_private: includesPrivate.checked });
     clearInterval(timer);
     bar.hidden = files.hidden = true;
   }
 
   const explanation =
     "Saves the messages and files as web pages, in the Downloads folder of the computer that runs DistributedChat. " +
-    "It includes your private rooms and group messages. " +
     "You can go on chatting meanwhile.";
   return h(
     "div",
     { class: "stack" },
     h("h3", {}, "A copy to keep"),
     h("p", {}, explanation),
+    h("label", { class: "entry" }, includesPrivate, "Include my private rooms and group messages"),
     h("div", {}, button("Export all rooms", start)),
     bar,
     files,

@@ -35,12 +35,12 @@ pub(super) struct UploadQuery {
     name: String,
     #[serde(default)]
     caption: String,
-    /// Whether a photo or a video loses its GPS position. A guest's upload always does.
+    /// Whether a photo or a video keeps its GPS position. A guest's upload never does.
     #[serde(default)]
-    remove_position: bool,
-    /// Whether the upload is refused if the position cannot be removed for certain. The page then asks the user.
+    keep_position: bool,
+    /// Whether the user has agreed to a position that cannot be removed. Otherwise the upload is refused, and the page asks.
     #[serde(default)]
-    check_position: bool,
+    accept_position: bool,
     /// A random number. An upload that is repeated with it, because the answer was lost, is shared once.
     token: Option<u64>,
     /// Whom the user has meant by a conversation's alias.
@@ -82,7 +82,7 @@ pub(super) async fn upload(
     headers: HeaderMap,
     body: Body,
 ) -> Result<StatusCode, Problem> {
-    let UploadQuery { room, name, caption, remove_position, check_position, token, partner, to } = query;
+    let UploadQuery { room, name, caption, keep_position, accept_position, token, partner, to } = query;
     let room = user.room(&site.web, &room)?;
     // HTTP ends the body at this length, so no more than the checked size can arrive.
     let size = headers.get(header::CONTENT_LENGTH).and_then(|length| length.to_str().ok()?.parse().ok());
@@ -116,11 +116,11 @@ pub(super) async fn upload(
     let sharing = tokio::spawn(async move {
         let unchecked = Problem::new("position-unchecked", unchecked_warning(&name));
         let upload = room.begin_upload(name, caption, size).await?;
-        let must_filter = remove_position || user.guest().is_some();
+        let must_filter = !keep_position || user.guest().is_some();
         let filter = must_filter.then(PositionFilter::default);
         let failure: Option<Problem> = match Box::pin(receive(&room, upload, body, size, filter)).await {
             Err(problem) => Some(problem),
-            Ok(is_unchecked) if is_unchecked && check_position => Some(unchecked),
+            Ok(is_unchecked) if is_unchecked && !accept_position => Some(unchecked),
             Ok(_) if user.dismissal().is_cancelled() => Some(FileError::Cancelled.into()),
             Ok(_) => None,
         };

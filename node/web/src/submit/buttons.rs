@@ -157,6 +157,7 @@ pub(crate) enum Button {
     },
     ExportTeam {
         team: String,
+        includes_private: bool,
     },
     LeaveTeam {
         team: String,
@@ -265,7 +266,9 @@ impl Button {
                 TeamAction::Remove { team, who: vec![author.to_string()], fetch: false, yes: false }.into()
             }
             Self::ReplaceKey { team, name, key } => TeamAction::Replace { team, who: name, key, yes: false }.into(),
-            Self::ExportTeam { team } => TeamAction::Export { team, folder: None }.into(),
+            Self::ExportTeam { team, includes_private } => {
+                TeamAction::Export { team, folder: None, includes_private }.into()
+            }
             Self::LeaveTeam { team } => TeamAction::Leave { team, yes: false }.into(),
             Self::SetTeamRelay { team, relay } => {
                 let address = relay.unwrap_or_else(|| "off".to_owned().into());

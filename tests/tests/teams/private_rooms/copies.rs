@@ -45,7 +45,7 @@ fn folder_has(folder: &Path, text: &str) -> bool {
 #[track_caller]
 fn export_team(launch: &Launch) -> (PathBuf, String) {
     let folder = launch.profile_dir().with_extension("export");
-    let said = run_plain(launch, &["team", "export", "acme", folder.to_str().unwrap()], "", 0);
+    let said = run_plain(launch, &["team", "export", "acme", folder.to_str().unwrap(), "--private"], "", 0);
     (folder, said)
 }
 
@@ -92,9 +92,16 @@ fn only_members_find_export_and_restore_a_private_room() {
         assert_ne!(refused.code, Some(0), "{refused:?}");
     }
 
-    let (of_bob, said) = export_team(bob.launch());
-    assert_has(&said, "the private room deal");
-    assert_has(&said, "the group message with ann, cy");
+    let unasked = machine.directory().join("unasked");
+    let said = run_plain(bob.launch(), &["team", "export", "acme", unasked.to_str().unwrap()], "", 0);
+    assert_has(&said, "--private includes them");
+    assert!(folder_has(&unasked, OPEN));
+    let typed = machine.directory().join("in a chat");
+    let exported = bob.ask(&format!("/team export acme {} --private", typed.display()), "team_exported");
+    assert_eq!(exported["private_rooms"].as_array().unwrap().len(), 2);
+    assert!(folder_has(&typed, PRIVATE));
+
+    let (of_bob, _) = export_team(bob.launch());
     assert!(file_has(&of_bob.join("index.html"), "Private room of ann, bob"));
     assert!(file_has(&of_bob.join("index.html"), "Group message of ann, bob, cy"));
     assert!(!folder_has(&of_bob, &secret));
@@ -107,6 +114,7 @@ fn only_members_find_export_and_restore_a_private_room() {
     for text in [PRIVATE, IN_GROUP, CONTENT, room.as_str()] {
         assert!(folder_has(&of_bob, text), "{text}");
         assert!(!folder_has(&of_dan, text), "{text}");
+        assert!(!folder_has(&unasked, text), "{text}");
     }
 
     // With everybody offline, the texts can come only from the backup and from the file.

@@ -35,7 +35,7 @@ pub(super) const COMMANDS: &[(&str, &str)] = &[
     ("distchat search budget", ""),
     ("distchat search budget --from ana --since 7d", ""),
     ("distchat share general photo.jpg", ""),
-    ("distchat share acme/dev site --exclude .git", "share a folder"),
+    ("distchat share acme/dev site --exclude build", "share a folder"),
     ("distchat get general photo.jpg", ""),
     ("distchat get general --all -o photos", "save all files in that folder"),
     ("distchat web", ""),

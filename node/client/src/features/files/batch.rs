@@ -4,7 +4,7 @@
 //! Each attempt to save a file is a *turn*. A file without a holder is *put off*: it goes to the end of the queue.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use distchat_node::{AuthorId, FileError, FileState, Key, SharedFile};
@@ -27,7 +27,8 @@ pub enum SaveNews {
 }
 
 /// The codes of problems that concern one file alone.
-const SINGLE_FILE_CODES: [&str; 9] = [
+const SINGLE_FILE_CODES: [&str; 10] = [
+    "file-exists",
     "no-holder",
     "no-such-file",
     "wrong-bytes",
@@ -94,15 +95,21 @@ impl HolderWait {
 
 impl Batch {
     pub fn new(
-        RequestedFiles { mut files, is_several }: RequestedFiles,
+        RequestedFiles { mut files, is_several, takes_versions }: RequestedFiles,
         target: SaveTarget,
         extracts: bool,
+        is_for_script: bool,
     ) -> Result<Self, Problem> {
         let target = match target {
             SaveTarget::File(path) if is_several || extracts => SaveTarget::Folder(path),
             SaveTarget::Stdout if files.len() > 1 || extracts => {
                 return Err(Problem::new("usage", "stdout takes one file as it is: give a folder with -o"));
             }
+            target => target,
+        };
+        // A script goes on to read the name that it has asked for. With a numbered copy, it would read the old content.
+        let target = match target {
+            SaveTarget::Folder(folder) if is_for_script && !takes_versions => SaveTarget::OwnName(folder),
             target => target,
         };
         // Names whose files are all held come first. The sort is stable, so of several files with one name the newest is
@@ -158,20 +165,13 @@ impl Batch {
     ) -> Result<Vec<SaveNews>, Problem> {
         let room_name = room.name().clone();
         let is_archive = extract::stem(&file.name).is_some();
-        let mode = match (self.extracts && is_archive, self.is_several) {
-            (true, _) => Mode::Extract,
-            (false, true) => Mode::CopyIfMissing,
-            (false, false) => Mode::Copy,
+        let mode = if self.extracts && is_archive {
+            Mode::Extract
+        } else if self.is_several || matches!(self.target, SaveTarget::OwnName(_)) {
+            Mode::CopyIfMissing
+        } else {
+            Mode::Copy
         };
-        if let (SaveTarget::Folder(folder), Mode::CopyIfMissing) = (&self.target, mode) {
-            let folder = folder.clone();
-            let wanted = file.clone();
-            if let Some(path) = blocking(move || Ok(existing_copy(&folder, &wanted))).await? {
-                return Ok(vec![SaveNews::File(
-                    FileReport::Present { room: room_name, file: file.clone(), path }.into(),
-                )]);
-            }
-        }
         let SavedFile { path, existed, left_out } = match self.take_turn(room, file, mode, progress).await {
             Err(problem) if problem.code == PUT_OFF_CODE => return Ok(Vec::new()),
             Err(Problem { code, message }) if self.total > 1 && self.concerns_only_one_file(&code).await => {
@@ -215,6 +215,13 @@ impl Batch {
         mode: Mode,
         mut progress: impl FnMut(TransferProgress) -> Result<(), Problem>,
     ) -> Result<SavedFile, Problem> {
+        if mode == Mode::CopyIfMissing {
+            let target = self.target.clone();
+            let wanted = file.clone();
+            if let Some(path) = blocking(move || existing_copy(&target, &wanted)).await? {
+                return Ok(SavedFile { path: Some(path), existed: true, left_out: Vec::new() });
+            }
+        }
         let now = Instant::now();
         let first_asked_at = self.put_off.get(&file.key).map(|put_off| put_off.first_asked_at);
         let was_put_off = first_asked_at.is_some();
@@ -291,12 +298,19 @@ fn sender_gone(file: &SharedFile) -> Problem {
     Problem::new("no-holder", format!("{} is not saved: {why}", file.name))
 }
 
-/// Returns where a folder has this file from an earlier run. Blocks.
-fn existing_copy(folder: &Path, file: &SharedFile) -> Option<PathBuf> {
+/// Returns where a folder has this file from an earlier run. Fails if the file can get no name there. Blocks.
+fn existing_copy(target: &SaveTarget, file: &SharedFile) -> Result<Option<PathBuf>, Problem> {
+    let (SaveTarget::Folder(folder) | SaveTarget::OwnName(folder)) = target else { return Ok(None) };
     let paths = part::numbered(&file.name).map(|name| folder.join(name));
-    let mut existing = paths.take_while(|path| path.symlink_metadata().is_ok());
-    let copy = existing.find(|path| get::is_copy(path, file))?;
-    std::path::absolute(copy).ok()
+    for path in paths.take_while(|path| path.symlink_metadata().is_ok()) {
+        if get::is_copy(&path, file) {
+            return Ok(std::path::absolute(path).ok());
+        }
+        if matches!(target, SaveTarget::OwnName(_)) {
+            return Err(get::name_taken(&file.name, folder));
+        }
+    }
+    Ok(None)
 }
 
 #[cfg(test)]

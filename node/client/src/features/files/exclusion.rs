@@ -43,11 +43,6 @@ impl Exclusion {
         Ok(Self { typed: typed.to_owned(), end_patterns: readings(text, text), absolute_patterns })
     }
 
-    /// Excludes every name that begins with a dot.
-    pub(super) fn hidden() -> Self {
-        Self { typed: ".*".to_owned(), end_patterns: readings(".*", ".*"), absolute_patterns: Vec::new() }
-    }
-
     pub(super) fn matches(&self, names: &PathNames<'_>) -> bool {
         let path = with_slashes(names.path);
         let resolved = with_slashes(names.resolved);

@@ -42,6 +42,8 @@ pub struct RequestedFiles {
     pub files: Vec<FileStatus>,
     /// Whether the user gave several names, a pattern or `--all`, even if only one file matches.
     pub is_several: bool,
+    /// Whether the user gave a pattern or `--all`, which take every version of a name.
+    pub(super) takes_versions: bool,
 }
 
 /// The argument of `/get`.
@@ -86,7 +88,7 @@ impl Listing {
     ///
     /// Without words, `all` means every file. With neither, the newest file by somebody else is meant, or else the newest own.
     pub fn wanted(&self, words: &[String], all: bool) -> Result<RequestedFiles, Problem> {
-        let mut wanted = RequestedFiles { files: Vec::new(), is_several: all || words.len() > 1 };
+        let mut wanted = RequestedFiles { files: Vec::new(), is_several: all || words.len() > 1, takes_versions: all };
         if words.is_empty() {
             let files = prefer_current_room(self.all().collect());
             let newest_by_others = files.iter().find(|status| status.file.author != self.own_author);
@@ -105,6 +107,7 @@ impl Listing {
             }
             wanted.files.extend(matching);
             wanted.is_several = true;
+            wanted.takes_versions = true;
         }
         remove_duplicates(&mut wanted.files);
         Ok(wanted)

@@ -21,6 +21,8 @@ use crate::rpc::{Problem, Room};
 pub enum SaveTarget {
     /// Under its own name, with a number if that is taken.
     Folder(PathBuf),
+    /// In this folder under its own name, which must be free.
+    OwnName(PathBuf),
     /// Under this name, which must be free.
     File(PathBuf),
     Stdout,
@@ -64,7 +66,7 @@ impl SaveTarget {
 
     fn path(&self) -> &Path {
         match self {
-            Self::Folder(path) | Self::File(path) => path,
+            Self::Folder(path) | Self::OwnName(path) | Self::File(path) => path,
             Self::Stdout => "stdout".as_ref(),
         }
     }
@@ -83,7 +85,7 @@ impl SaveTarget {
     /// Creates the hidden folder for the unfinished file. Stdout needs none. Blocks.
     fn begin(&self) -> io::Result<Option<PartFolder>> {
         match self {
-            Self::Folder(folder) => {
+            Self::Folder(folder) | Self::OwnName(folder) => {
                 std::fs::create_dir_all(folder)?;
                 PartFolder::create(folder).map(Some)
             }
@@ -119,6 +121,7 @@ impl SaveTarget {
         };
         let (path, existed) = match self {
             Self::Folder(folder) => part::with_free_name(&name, |name| move_to(folder.join(name)))?,
+            Self::OwnName(folder) => move_to(folder.join(name))?,
             _ => move_to(self.path().to_owned())?,
         };
         // The file is there by now, and not every folder can be opened or synced.
@@ -248,6 +251,11 @@ async fn save(
 }
 
 fn write_problem(error: io::Error, name: &str, to: &SaveTarget, mode: Mode) -> Problem {
+    if let SaveTarget::OwnName(folder) = to
+        && error.kind() == ErrorKind::AlreadyExists
+    {
+        return name_taken(name, folder);
+    }
     if mode != Mode::Extract {
         return unwritable(to.path())(error);
     }
@@ -256,6 +264,11 @@ fn write_problem(error: io::Error, name: &str, to: &SaveTarget, mode: Mode) -> P
         return Problem::new("unreadable", why);
     }
     Problem::new("unwritable", format!("{name} cannot be unpacked into {}: {error}", to.path().display()))
+}
+
+pub(super) fn name_taken(name: &str, folder: &Path) -> Problem {
+    let hint = "move that away, or save to another place";
+    Problem::new("file-exists", format!("{name} is not saved, since its name is taken in {}: {hint}", folder.display()))
 }
 
 /// Runs `work` on a thread that may block, and names the target in its error.

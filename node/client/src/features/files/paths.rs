@@ -7,6 +7,7 @@ use super::exclusion::Exclusion;
 use super::pattern::{self, fold};
 use super::readable_entries;
 use super::selection::{self, ShareFilter};
+use super::source::PositionRule;
 use crate::rpc::Problem;
 
 /// How many names are offered for a completion.
@@ -126,7 +127,7 @@ impl ShareArguments {
 
 fn refuse_stray_option(caption: &str) -> Result<(), Problem> {
     let Some(option) = stray_option(caption) else { return Ok(()) };
-    let hint = "--exclude and --skip-unreadable stand before the caption, and -- before a caption that has an option";
+    let hint = "options stand before the caption, and -- before a caption that has an option";
     Err(Problem::new("usage", format!("{option} is not understood here, so nothing was shared: {hint}")))
 }
 
@@ -154,7 +155,7 @@ fn first_path(text: &str) -> (PathBuf, &str) {
 
 /// Finds a word of a caption that is rather a mistyped or misplaced option.
 fn stray_option(caption: &str) -> Option<&str> {
-    let option_starts = ["--excl", "--exlu", "--skip-unreadable", "--remove-position"];
+    let option_starts = ["--excl", "--exlu", "--skip-unreadable", "--hidden", "--keep-pos", "--remove-pos"];
     caption.split_whitespace().find(|word| option_starts.iter().any(|start| word.starts_with(start)))
 }
 
@@ -185,10 +186,19 @@ fn read_options<'a>(mut text: &'a str, filter: &mut ShareFilter) -> Result<&'a s
                 filter.skips_unreadable = true;
                 after
             }
-            ("--remove-position", "") => {
-                let why = "--remove-position is not understood here, so nothing was shared: the full-screen chat asks about \
-                           a position, and `distchat share` has the option";
-                return Err(Problem::new("usage", why));
+            ("--hidden", "") => {
+                filter.includes_hidden = true;
+                after
+            }
+            ("--keep-position", "") => {
+                filter.positions = PositionRule::Keep;
+                after
+            }
+            ("--yes", "") => {
+                if filter.positions == PositionRule::Remove {
+                    filter.positions = PositionRule::RemoveIfPossible;
+                }
+                after
             }
             ("--exclude", value) => {
                 let (value, after) = if value.is_empty() { raw_word(after) } else { (value.to_owned(), after) };

@@ -30,7 +30,7 @@ pub enum FileReport {
     NoHolder { room: RoomName, file: SharedFile, sender: String, has_relay: bool },
     /// The user has saved a file, or unpacked it into this folder.
     Saved { room: RoomName, file: SharedFile, path: PathBuf },
-    /// One of several files was not saved again, since the folder has it.
+    /// A file was not saved again, since the folder has it.
     Present { room: RoomName, file: SharedFile, path: PathBuf },
     /// The files of a room, and the names of their senders.
     List { room: RoomName, files: Vec<FileStatus>, nicks: BTreeMap<AuthorId, String> },

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use super::exclusion::{self, Exclusion, PathNames};
 use super::pattern::{self, Pattern};
 use super::secrets;
-use super::source::{ShareSource, unreadable};
+use super::source::{PositionRule, ShareSource, unreadable};
 use crate::base::enumeration::join_first;
 use crate::rpc::Problem;
 
@@ -19,7 +19,10 @@ const MAX_NAMED: usize = 8;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ShareFilter {
     pub(super) excluded: Vec<Exclusion>,
-    pub(super) skips_unreadable: bool,
+    pub skips_unreadable: bool,
+    /// Whether a folder's hidden files are shared. A path that the user has given always is.
+    pub includes_hidden: bool,
+    pub positions: PositionRule,
 }
 
 /// What a walk finds at a path.
@@ -27,14 +30,14 @@ pub(super) enum WalkItem {
     Entry(Metadata),
     /// The path is left out by these exclusions, given as they were typed.
     Excluded(Vec<String>),
+    Hidden,
     Unreadable(io::Error),
 }
 
-/// The paths that the user may not expect to be shared, or to be left out.
+/// The paths that are left out.
 #[derive(Debug, Default)]
 pub struct Notes {
-    /// Hidden files, which are shared.
-    pub(super) hidden: Vec<String>,
+    hidden: Vec<String>,
     excluded: Vec<String>,
     pub(super) unreadable: Vec<String>,
     /// The exclusions that have matched something.
@@ -43,9 +46,9 @@ pub struct Notes {
 
 impl ShareFilter {
     /// Blocks.
-    pub fn new(excluded: &[String], skips_unreadable: bool) -> Result<Self, Problem> {
+    pub fn excluding(excluded: &[String]) -> Result<Self, Problem> {
         let excluded = excluded.iter().map(|typed| Exclusion::new(typed)).collect::<Result<_, _>>()?;
-        Ok(Self { excluded, skips_unreadable })
+        Ok(Self { excluded, ..Self::default() })
     }
 
     /// Returns [`WalkItem::Excluded`] if any exclusion matches the path.
@@ -137,6 +140,10 @@ impl ShareFilter {
                 visit(&path, excluded)?;
                 continue;
             }
+            if !self.includes_hidden && is_hidden(&path) {
+                visit(&path, WalkItem::Hidden)?;
+                continue;
+            }
             match metadata_if_readable(&path) {
                 Err(error) => visit(&path, WalkItem::Unreadable(error))?,
                 Ok(metadata) if metadata.is_dir() => {
@@ -151,9 +158,22 @@ impl ShareFilter {
     }
 }
 
-fn only_last_name_is_hidden(path: &Path) -> bool {
-    let first_hidden = path.iter().position(|name| name.as_encoded_bytes().starts_with(b"."));
-    first_hidden.is_some_and(|at| at + 1 == path.iter().count())
+fn is_hidden(path: &Path) -> bool {
+    let has_dot = path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"."));
+    has_dot || has_hidden_attribute(path)
+}
+
+#[cfg(windows)]
+fn has_hidden_attribute(path: &Path) -> bool {
+    use std::os::windows::fs::MetadataExt;
+
+    const FILE_ATTRIBUTE_HIDDEN: u32 = 2;
+    path.symlink_metadata().is_ok_and(|metadata| metadata.file_attributes() & FILE_ATTRIBUTE_HIDDEN != 0)
+}
+
+#[cfg(not(windows))]
+fn has_hidden_attribute(_: &Path) -> bool {
+    false
 }
 
 fn metadata_if_readable(path: &Path) -> io::Result<Metadata> {
@@ -181,10 +201,7 @@ impl Notes {
                 self.used.extend(by.iter().cloned());
             }
             WalkItem::Unreadable(error) => self.unreadable.push(format!("{} ({})", path.display(), error.kind())),
-            // A hidden folder is named once, without the files in it.
-            WalkItem::Entry(_) if only_last_name_is_hidden(within) => {
-                self.hidden.push(within.display().to_string());
-            }
+            WalkItem::Hidden => self.hidden.push(within.display().to_string()),
             WalkItem::Entry(_) => {}
         }
     }
@@ -193,7 +210,7 @@ impl Notes {
         let mut notices = Vec::new();
         if !self.hidden.is_empty() {
             let hidden = join_first(self.hidden.clone(), MAX_NAMED);
-            notices.push(format!("hidden files are included: {hidden}; --exclude '.*' leaves them out"));
+            notices.push(format!("hidden files are left out: {hidden}; --hidden shares them"));
         }
         if !self.excluded.is_empty() {
             notices.push(format!("excluded: {}", join_first(self.excluded.clone(), MAX_NAMED)));

@@ -21,8 +21,8 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(2);
 /// A source that the node has, and nobody else yet.
 pub struct Upload {
     id: u32,
-    /// Whether the file came through a pipe, and may have kept a GPS position that was to be removed.
-    pub may_have_position: bool,
+    /// The files in it that have lost their GPS position.
+    pub cleared: Vec<String>,
 }
 
 /// Passes a source to the node, without sharing it yet. `progress` is told how many bytes were read.
@@ -37,10 +37,10 @@ pub async fn upload(
     let (sender, mut parts) = mpsc::channel(2);
     let reading = blocking(move || {
         let mut parts = PartWriter { part: Vec::new(), sender };
-        let may_have_position = source.write_to(&mut parts)?;
+        let cleared = source.write_to(&mut parts)?;
         // If the receiver has gone, it has an error of its own.
         let _ = parts.flush();
-        Ok(may_have_position)
+        Ok(cleared)
     });
     let writing = async {
         let mut done = 0;
@@ -57,7 +57,7 @@ pub async fn upload(
         // If this fails, the node has gone, and the upload with it.
         let _ = room.client().drop_upload(upload).await;
     }
-    copied.map(|(may_have_position, ())| Upload { id: upload, may_have_position })
+    copied.map(|(cleared, ())| Upload { id: upload, cleared })
 }
 
 /// Asks the node to hash an upload and to post it, as a reply to `thread` if that is given.

@@ -7,13 +7,16 @@ use std::path::{Path, PathBuf};
 
 use super::secrets;
 use super::selection::{Notes, ShareFilter, WalkItem};
-use crate::features::files::photo::{self, PositionFilter};
+use crate::base::enumeration::join_first;
+use crate::features::files::photo::{self, PositionFilter, unchecked_warning};
 use crate::rpc::Problem;
 
-/// How many bytes of a photo are filtered at once.
-const FILTER_PART_LENGTH: u64 = 256 << 10;
+/// How many bytes of a file are filtered at once.
+const FILTER_PART_LENGTH: usize = 256 << 10;
 /// In a tar archive, a header takes one block, and content is padded to whole blocks.
 const TAR_BLOCK: u64 = 512;
+/// How many files a sentence about positions names.
+const MAX_NAMED: usize = 8;
 
 #[derive(Clone, Debug, Default)]
 pub struct ShareSource {
@@ -28,25 +31,66 @@ pub struct ShareSource {
     pub(super) content_size: u64,
     pub(super) is_folder: bool,
     filter: ShareFilter,
-    without_position: bool,
 }
 
-/// The GPS positions in a source.
-#[derive(Debug, Default)]
-pub struct Positions {
-    /// How many files have one that can be removed.
-    pub removable: usize,
-    /// The photos and videos that may keep one.
-    pub unchecked: Vec<String>,
-    /// The archives, whose photos are not looked at.
-    pub archives: Vec<String>,
+/// What becomes of the GPS position in a photo or a video.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum PositionRule {
+    /// It is removed. A file in which it may stay is not shared.
+    #[default]
+    Remove,
+    /// It is removed where that is possible, and the user has agreed that it may stay elsewhere.
+    RemoveIfPossible,
+    Keep,
+}
+
+impl PositionRule {
+    /// Returns the rule for the options `--keep-position` and `--yes`.
+    pub fn of(keep: bool, yes: bool) -> Self {
+        match (keep, yes) {
+            (true, _) => Self::Keep,
+            (false, true) => Self::RemoveIfPossible,
+            (false, false) => Self::Remove,
+        }
+    }
+}
+
+/// Names the files that the user has to agree to, because their position may stay. A pipe cannot be looked at beforehand,
+/// and fails when it has been read.
+pub fn position_doubt(sources: &[ShareSource]) -> Result<Option<String>, Problem> {
+    let mut unchecked = Vec::new();
+    for source in sources.iter().filter(|source| source.filter.positions == PositionRule::Remove) {
+        for file in &source.files {
+            let findings = photo::inspect(file).map_err(unreadable(file))?;
+            if findings.is_unchecked {
+                unchecked.push(file.display().to_string());
+            }
+        }
+    }
+    if unchecked.is_empty() {
+        return Ok(None);
+    }
+    Ok(Some(unchecked_warning(&join_first(unchecked, MAX_NAMED))))
+}
+
+/// Returns the refusal for a doubt about a position, where nobody can be asked.
+pub(super) fn position_refusal(doubt: &str) -> Problem {
+    Problem::new("held-back", format!("{doubt}, so it was not shared: --yes shares it anyway"))
+}
+
+/// Names the files that have lost their position, if there are any.
+pub fn removal_notice(cleared: Vec<String>) -> Option<String> {
+    if cleared.is_empty() {
+        return None;
+    }
+    Some(format!("shared without the GPS position: {}; --keep-position keeps it", join_first(cleared, MAX_NAMED)))
 }
 
 impl ShareSource {
-    pub fn stdin(name: String) -> Result<Self, Problem> {
+    pub fn stdin(name: String, filter: &ShareFilter) -> Result<Self, Problem> {
         // On Linux, this leads to the file that the shell has opened.
         secrets::check_outside("/dev/stdin".as_ref())?;
-        Ok(Self { name, ..Self::default() })
+        Ok(Self { name, filter: filter.clone(), ..Self::default() })
     }
 
     /// Looks at a path outside of all profiles, and records what is left out of a folder.
@@ -100,112 +144,97 @@ impl ShareSource {
         Self { name, ..self }
     }
 
-    /// Sets whether photos and videos lose their GPS position.
-    pub fn without_position(self, without_position: bool) -> Self {
-        Self { without_position, ..self }
+    /// Notes that the user has agreed to the [`position_doubt`].
+    pub fn accept_position(&mut self) {
+        self.filter.positions = PositionRule::RemoveIfPossible;
     }
 
-    /// Looks for GPS positions in its files.
-    pub fn positions(&self) -> Result<Positions, Problem> {
-        let mut positions = Positions::default();
-        for file in &self.files {
-            let findings = photo::inspect(file).map_err(unreadable(file))?;
-            if findings.has_position {
-                positions.removable += 1;
-            }
-            if findings.is_archive {
-                positions.archives.push(file.display().to_string());
-            }
-            if findings.is_unchecked {
-                positions.unchecked.push(file.display().to_string());
-            }
-        }
-        Ok(positions)
-    }
-
-    /// Writes the content. Returns whether it came through a pipe, and may have kept a position that was to be removed.
-    /// For files and folders, [`Self::positions`] tells that beforehand.
-    pub(super) fn write_to(&self, to: &mut impl Write) -> Result<bool, Problem> {
-        let Some(path) = &self.path else { return self.write_file("stdin".as_ref(), io::stdin().lock(), to) };
+    /// Writes the content. Returns the names of the files that have lost their position.
+    pub(super) fn write_to(&self, to: &mut impl Write) -> Result<Vec<String>, Problem> {
+        let mut cleared = Vec::new();
+        let Some(path) = &self.path else {
+            let mut content = self.content(io::stdin().lock());
+            copy_unless_backup("stdin".as_ref(), &mut content, to)?;
+            cleared.extend(self.check_position(self.name.as_ref(), &content)?);
+            return Ok(cleared);
+        };
         let before = fs::metadata(path).map_err(unreadable(path))?;
         if before.is_dir() {
-            self.write_folder(path, to)?;
-            return Ok(false);
+            return self.write_folder(path, to);
         }
-        let is_unchecked = self.write_file(path, File::open(path).map_err(unreadable(path))?, to)?;
+        let mut content = self.content(File::open(path).map_err(unreadable(path))?);
+        copy_unless_backup(path, &mut content, to)?;
         check_unchanged(path, &before)?;
-        let is_pipe = !before.is_file();
-        Ok(is_unchecked && is_pipe)
+        cleared.extend(self.check_position(self.name.as_ref(), &content)?);
+        Ok(cleared)
     }
 
-    /// Returns whether the content may have kept a position that was to be removed.
-    fn write_file(&self, name: &Path, file: impl Read, to: &mut impl Write) -> Result<bool, Problem> {
-        if !self.without_position {
-            copy_unless_backup(name, file, to)?;
-            return Ok(false);
+    fn content<R>(&self, file: R) -> Content<R> {
+        let removes_position = self.filter.positions != PositionRule::Keep;
+        let filter = removes_position.then(PositionFilter::default);
+        Content { file, filter, is_at_end: false, ready: VecDeque::new() }
+    }
+
+    /// Returns the name of a file that has been read, if it has lost its position. Fails if one may have stayed unasked.
+    fn check_position<R>(&self, name: &Path, content: &Content<R>) -> Result<Option<String>, Problem> {
+        let findings = content.filter.as_ref().map(PositionFilter::findings).unwrap_or_default();
+        if findings.is_unchecked && self.filter.positions == PositionRule::Remove {
+            return Err(position_refusal(&unchecked_warning(&name.to_string_lossy())));
         }
-        let mut file = WithoutPosition::new(file);
-        copy_unless_backup(name, &mut file, to)?;
-        let findings = file.filter.findings();
-        Ok(findings.is_unchecked || findings.is_archive)
+        let is_cleared = findings.has_position && !findings.is_unchecked;
+        Ok(is_cleared.then(|| name.display().to_string()))
     }
 
-    fn write_folder(&self, path: &Path, to: &mut impl Write) -> Result<(), Problem> {
+    fn write_folder(&self, path: &Path, to: &mut impl Write) -> Result<Vec<String>, Problem> {
+        let mut cleared = Vec::new();
         let top = Path::new(Path::new(&self.name).file_stem().unwrap_or("folder".as_ref()));
         let mut archive = tar::Builder::new(to);
         // A link may lead to something that the user does not mean to share.
         archive.follow_symlinks(false);
-        // Not every tar reads sparse entries.
-        archive.sparse(false);
         archive.append_dir(top, path).map_err(unreadable(path))?;
         self.filter.walk(path, &mut |entry, found| {
             let before = &match found {
                 WalkItem::Entry(metadata) => metadata,
                 WalkItem::Unreadable(error) if !self.filter.skips_unreadable => return Err(unreadable(entry)(error)),
-                WalkItem::Unreadable(_) | WalkItem::Excluded(_) => return Ok(()),
+                WalkItem::Unreadable(_) | WalkItem::Excluded(_) | WalkItem::Hidden => return Ok(()),
             };
             let name = top.join(entry.strip_prefix(path).unwrap_or(entry));
-            let appended = if self.without_position && before.is_file() {
-                let mut header = tar::Header::new_gnu();
-                header.set_metadata(before);
-                File::open(entry).and_then(|file| archive.append_data(&mut header, name, WithoutPosition::new(file)))
-            } else {
-                archive.append_path_with_name(entry, name)
-            };
+            if !before.is_file() {
+                return archive.append_path_with_name(entry, name).map_err(unreadable(entry));
+            }
+            let mut header = tar::Header::new_gnu();
+            header.set_metadata(before);
+            let mut content = self.content(File::open(entry).map_err(unreadable(entry))?);
+            let appended = archive.append_data(&mut header, &name, &mut content);
             // This check comes first, since a change explains a failure better than the error of the archive does.
             check_unchanged(entry, before)?;
-            appended.map_err(unreadable(entry))
+            appended.map_err(unreadable(entry))?;
+            cleared.extend(self.check_position(&name, &content)?);
+            Ok(())
         })?;
-        archive.finish().map_err(unreadable(path))
+        archive.finish().map_err(unreadable(path))?;
+        Ok(cleared)
     }
 }
 
-/// Reads a file without its GPS position. Its length stays.
-struct WithoutPosition<R> {
-    /// `None` after its end.
-    file: Option<R>,
-    filter: PositionFilter,
+/// Reads a file as it is shared. Its length stays.
+struct Content<R> {
+    file: R,
+    /// `None` if the position is kept.
+    filter: Option<PositionFilter>,
+    is_at_end: bool,
     ready: VecDeque<u8>,
 }
 
-impl<R> WithoutPosition<R> {
-    fn new(file: R) -> Self {
-        Self { file: Some(file), filter: PositionFilter::default(), ready: VecDeque::new() }
-    }
-}
-
-impl<R: Read> Read for WithoutPosition<R> {
+impl<R: Read> Read for Content<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        while self.ready.is_empty()
-            && let Some(file) = &mut self.file
-        {
-            let mut part = Vec::new();
-            if file.take(FILTER_PART_LENGTH).read_to_end(&mut part)? > 0 {
-                self.ready = self.filter.push(&part).into();
-            } else {
-                self.ready = self.filter.finish().into();
-                self.file = None;
-            }
+        let Some(filter) = &mut self.filter else { return self.file.read(buffer) };
+        while self.ready.is_empty() && !self.is_at_end {
+            let mut part = Vec::with_capacity(FILTER_PART_LENGTH);
+            let length = self.file.by_ref().take(FILTER_PART_LENGTH as u64).read_to_end(&mut part)?;
+            self.is_at_end = length == 0;
+            let filtered = if self.is_at_end { filter.finish() } else { filter.push(&part) };
+            self.ready = filtered.into();
         }
         self.ready.read(buffer)
     }

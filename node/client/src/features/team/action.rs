@@ -181,16 +181,20 @@ pub enum TeamAction {
         #[arg(long)]
         off: bool,
     },
-    /// Save all rooms as web pages and JSON, with their files
+    /// Save all open rooms as web pages and JSON, with their files
     ///
     /// Anybody can read the pages in a browser. Deleted, hidden and disappearing messages are left out. Nothing is
-    /// replaced: if DIR has other files, the export gets a new folder in it.
+    /// replaced: if DIR has other files, the export gets a new folder in it. The exit code is 7 if it lacks something that
+    /// a later export may have.
     Export {
         /// The team
         team: String,
         /// The folder to write to; without it, a new one in your Downloads folder
         #[arg(value_name = "DIR")]
         folder: Option<PathBuf>,
+        /// Also save your private rooms and group messages
+        #[arg(long = "private")]
+        includes_private: bool,
     },
     /// Show or change the team's relay
     Via {
@@ -218,15 +222,19 @@ fn explain(error: &clap::Error) -> String {
     secret::hide(&format!("{}; the commands are {}", cause.join(" "), commands.join(", ")))
 }
 
-/// Reads `export TEAM DIR`. The folder is the rest of the line, since it may have spaces.
+/// Reads `export TEAM DIR`, with `--private` before or after either. The folder is the rest of the line, since it may have spaces.
 fn export_to_folder(text: &str) -> Option<TeamAction> {
-    let (team, folder) = text.trim().strip_prefix("export ")?.trim_start().split_once(' ')?;
-    let has_option = text.split_whitespace().any(|word| word.starts_with("--"));
-    if has_option {
+    let mut words: Vec<&str> = text.trim().split(' ').collect();
+    let includes_private = words.contains(&"--private");
+    words.retain(|word| *word != "--private");
+    let has_other_option = words.iter().any(|word| word.starts_with("--"));
+    if has_other_option {
         return None;
     }
+    let text = words.join(" ");
+    let (team, folder) = text.strip_prefix("export ")?.trim().split_once(' ')?;
     let folder = folder.trim_start().trim_matches(['"', '\'']);
-    Some(TeamAction::Export { team: team.to_owned(), folder: Some(folder.into()) })
+    Some(TeamAction::Export { team: team.to_owned(), folder: Some(folder.into()), includes_private })
 }
 
 impl TeamAction {

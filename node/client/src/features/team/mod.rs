@@ -24,6 +24,7 @@ use distchat_node::{
 
 pub use self::action::TeamAction;
 pub use self::report::TeamReport;
+use crate::features::files::export::ExportScope;
 use crate::features::private::{MIN_KEY_DIGITS, people, via};
 use crate::rpc::{Client, Problem};
 
@@ -39,7 +40,7 @@ pub enum TeamOutcome {
     },
     /// The caller exports the team, and shows the progress.
     ToExport {
-        team: String,
+        team: ExportScope,
         folder: Option<std::path::PathBuf>,
     },
 }
@@ -90,7 +91,9 @@ pub async fn run(node: &Client, action: TeamAction) -> Result<TeamOutcome, Probl
         TeamAction::Room { target, keep, from, .. } => {
             return node.create_team_room(target, keep, from).await.map(TeamOutcome::Created);
         }
-        TeamAction::Export { team, folder } => return Ok(TeamOutcome::ToExport { team, folder }),
+        TeamAction::Export { team, folder, includes_private } => {
+            return Ok(TeamOutcome::ToExport { team: ExportScope { name: team, includes_private }, folder });
+        }
         TeamAction::List => TeamReport::List(node.teams().await?),
         TeamAction::Members { team } => TeamReport::Members(node.team(team).await?),
         TeamAction::Invitations { team } => TeamReport::Invitations(node.team(team).await?),

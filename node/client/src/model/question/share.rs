@@ -4,7 +4,7 @@ use super::Question;
 use crate::base::enumeration::join_first;
 use crate::base::room_kind::RoomKind;
 use crate::features::files::FileAction;
-use crate::features::files::plan::{SharePlan, Warnings};
+use crate::features::files::plan::SharePlan;
 use crate::model::command::Command;
 use crate::rpc::{Problem, Room};
 
@@ -12,14 +12,11 @@ use crate::rpc::{Problem, Room};
 const READ_MEMBERS: usize = 1_000;
 const NAMED_MEMBERS: usize = 5;
 
-pub(crate) async fn before(plan: SharePlan, warnings: &Warnings, room: &Room) -> Result<Question, Problem> {
+pub(crate) async fn before(plan: SharePlan, remarks: &[String], room: &Room) -> Result<Question, Problem> {
     let others = room.members(READ_MEMBERS).await?.into_iter().filter(|member| !member.own);
     let readers = RoomKind::of(room.name()).audience(room.name());
     let member_names = join_first(others.map(|member| member.nick).collect(), NAMED_MEMBERS);
-    let text = format!("{}\n\nIt goes to {readers}.\nOthers there so far: {member_names}", warnings.lines.join("\n"));
-    let mut question = Question::new("share", text).about(room.name());
-    for (label, choice) in plan.choices(warnings) {
-        question = question.answer(label, Command::File(FileAction::Send(choice)));
-    }
-    Ok(question)
+    let text = format!("{}\n\nIt goes to {readers}.\nOthers there so far: {member_names}", remarks.join("\n"));
+    let question = Question::new("share", text).about(room.name());
+    Ok(question.answer(plan.label(), Command::File(FileAction::Send(plan))))
 }

@@ -226,7 +226,7 @@ impl TextView {
             Report::Posted { .. } => {}
             // The command in the shell shows this as a progress bar.
             Report::Indexing { .. } | Report::Exporting(_) => {}
-            Report::TeamExported(summary) => lines.extend(summary.notices().iter().map(|text| notice(text))),
+            Report::TeamExported(summary) => lines.extend(summary.notices(self.hints).iter().map(|text| notice(text))),
             Report::OnDisks { receipt, .. } => {
                 let on = receipt.on.len();
                 let of = receipt.of;

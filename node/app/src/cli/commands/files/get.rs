@@ -27,7 +27,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 ///
 /// Each file comes from the relay or from members, and is checked. If nobody online has it, the command waits,
 /// unless the sender has left the team. An interrupted download continues where it stopped.
-/// Existing files are never replaced.
+/// Existing files are never replaced: if other content has the name, you get a numbered copy, and a script fails.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Get {
     /// The room with the files
@@ -81,7 +81,8 @@ impl Get {
         {
             context.notice(notice).await?;
         }
-        let batch = begun.insert(Batch::new(requested, save_to, self.extract)?);
+        let is_for_script = !context.has_person();
+        let batch = begun.insert(Batch::new(requested, save_to, self.extract, is_for_script)?);
         batch.never_gives_up = self.timeout.is_some();
         while let Some(file) = batch.next_file() {
             self.save(context, &room, batch, file, is_quiet).await?;

@@ -4,15 +4,13 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use distchat_client::base::enumeration::join_first;
 use distchat_client::base::units;
 use distchat_client::execute::slash::room_name;
 use distchat_client::execute::warnings;
 use distchat_client::features::files::deposit::{self, words};
-use distchat_client::features::files::photo::unchecked_warning;
 use distchat_client::features::files::report::FileReport;
 use distchat_client::features::files::selection::{self, Notes, ShareFilter};
-use distchat_client::features::files::source::ShareSource;
+use distchat_client::features::files::source::{self, PositionRule, ShareSource};
 use distchat_client::features::files::{blocking, share};
 use distchat_client::features::handover::Keeper;
 use distchat_client::features::private::via::mailbox;
@@ -31,15 +29,14 @@ use crate::cli::commands::progress::ProgressDisplay;
 
 /// After how long `--wait` says why it waits for a small file.
 const EXPLAIN_WAIT_AFTER: Duration = Duration::from_secs(5);
-/// How many files are named in a warning.
-const MAX_NAMED_FILES: usize = 20;
 const LEFT_BEHIND_HINT: &str =
     "others can download it while distchat runs here with the room open; --wait 1 waits until somebody has it";
 
 /// Share files or folders in a room.
 ///
-/// Each file is copied into your profile. If the room has a relay, the command waits until the file is safe there, or
-/// tells you to stay online. Otherwise, others can download it while you are online, or anybody else who has it.
+/// A folder's hidden files and the GPS position of photos and videos are left out. Each file is copied into your
+/// profile. If the room has a relay, the command waits until the file is safe there, or tells you to stay online.
+/// Otherwise, others can download it while you are online, or anybody else who has it.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Share {
     /// The room: a name, TEAM/ROOM, p/LABEL for a private room, or dm/WHO for a person
@@ -58,7 +55,7 @@ pub(crate) struct Share {
     #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
     caption: String,
 
-    /// Leave out the files and folders with this name, path or pattern, such as .git or '*.log'; may be repeated
+    /// Leave out the files and folders with this name, path or pattern, such as build or '*.log'; may be repeated
     #[arg(long, value_name = "PATTERN")]
     exclude: Vec<String>,
 
@@ -66,8 +63,16 @@ pub(crate) struct Share {
     #[arg(long)]
     skip_unreadable: bool,
 
-    /// Share photos and videos without their GPS position, also those in a folder
+    /// Also share a folder's hidden files, such as .git and .env
     #[arg(long)]
+    hidden: bool,
+
+    /// Share photos and videos with their GPS position
+    #[arg(long)]
+    keep_position: bool,
+
+    /// Has no effect, since this is the default
+    #[arg(long, hide = true, conflicts_with = "keep_position")]
     remove_position: bool,
 
     /// Do not ask if a position cannot be removed, or a new public room is named like a person or another room
@@ -86,15 +91,19 @@ pub(crate) struct Share {
 /// The sources, and what the user should know about them.
 struct CheckedSources {
     sources: Vec<ShareSource>,
-    warnings: Vec<String>,
-    /// With `--remove-position`, the files from which a GPS position may not get removed.
-    unchecked: Vec<String>,
+    notices: Vec<String>,
+    position_doubt: Option<String>,
 }
 
 impl Share {
     pub(in crate::cli::commands) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
         let command = self.clone();
-        let CheckedSources { sources, warnings, unchecked } = blocking(move || command.checked_sources()).await?;
+        let CheckedSources { mut sources, notices, position_doubt } =
+            blocking(move || command.checked_sources()).await?;
+        if let Some(doubt) = position_doubt {
+            confirm_position(context, doubt).await?;
+            sources.iter_mut().for_each(ShareSource::accept_position);
+        }
         let opened = context.execute(context.execution_in(None), Command::WriteTo(self.target.clone())).await?;
         // The node's name for a conversation may differ from the typed one.
         let target = opened.current.unwrap_or_else(|| self.target.clone());
@@ -104,18 +113,19 @@ impl Share {
             context.notice(warnings::new_room(&target)).await?;
         }
         let room = Room::new(context.client.clone(), target.clone());
-        for warning in warnings {
-            context.notice(warning).await?;
-        }
-        if !unchecked.is_empty() {
-            self.warn_unchecked(context, &join_first(unchecked, MAX_NAMED_FILES)).await?;
+        for notice in notices {
+            context.notice(notice).await?;
         }
 
         let mut files = Vec::new();
+        let mut cleared = Vec::new();
         for source in sources {
-            let file = self.share_one(context, &room, source).await?;
+            let file = self.share_one(&room, source, &mut cleared).await?;
             report_file(context, FileReport::Shared { room: target.clone(), file: file.clone() }).await?;
             files.push(file);
+        }
+        if let Some(notice) = source::removal_notice(cleared) {
+            context.notice(notice).await?;
         }
         Box::pin(self.pass_on(context, &room, files)).await
     }
@@ -169,15 +179,19 @@ impl Share {
         confirmed
     }
 
-    async fn share_one(&self, context: &mut Context, room: &Room, source: ShareSource) -> Result<SharedFile, Failure> {
+    /// Adds the names of the files that lose their GPS position to `cleared`.
+    async fn share_one(
+        &self,
+        room: &Room,
+        source: ShareSource,
+        cleared: &mut Vec<String>,
+    ) -> Result<SharedFile, Failure> {
         let name = source.name.clone();
         let stop = CancellationToken::new();
         let mut bars = Bars::new(&name, source.size);
         let show = move |done| bars.show("reading", Some(done));
-        let upload = share::upload(room, source, self.caption.clone(), &stop, show).await?;
-        if upload.may_have_position {
-            context.notice(unchecked_warning(&name)).await?;
-        }
+        let mut upload = share::upload(room, source, self.caption.clone(), &stop, show).await?;
+        cleared.append(&mut upload.cleared);
 
         let mut bars = Bars::new(&name, None);
         bars.show("hashing", None);
@@ -186,42 +200,16 @@ impl Share {
         Ok(file)
     }
 
-    /// Says that files may keep their GPS position. At a terminal, asks whether to go on.
-    async fn warn_unchecked(&self, context: &mut Context, names: &str) -> Result<(), Failure> {
-        context.notice(unchecked_warning(names)).await?;
-        if self.yes {
-            return Ok(());
-        }
-        let question = Question::yes_or_no("share anyway?", Consent::Assumed { fallback: "it is shared" });
-        context.confirm(&question.unchanged("nothing was shared")).await
-    }
-
     /// Selects the files, and looks for GPS positions in them. Blocks.
     fn checked_sources(self) -> Result<CheckedSources, Problem> {
-        let filter = ShareFilter::new(&self.exclude, self.skip_unreadable)?;
+        let mut filter = ShareFilter::excluding(&self.exclude)?;
+        filter.skips_unreadable = self.skip_unreadable;
+        filter.includes_hidden = self.hidden;
+        filter.positions = PositionRule::of(self.keep_position, self.yes);
         let (sources, notes) = self.sources(&filter)?;
         filter.check_used(&notes)?;
-        let mut warnings = notes.notices();
-        let mut unchecked = Vec::new();
-        for source in &sources {
-            let positions = source.positions()?;
-            if self.remove_position {
-                unchecked.extend(positions.unchecked);
-                if !positions.archives.is_empty() {
-                    warnings.push(format!(
-                        "any photos inside {} keep their GPS position",
-                        join_first(positions.archives, MAX_NAMED_FILES)
-                    ));
-                }
-            } else if positions.removable > 0 {
-                let hint = "which tells where it was taken; --remove-position shares photos and videos without it";
-                warnings.push(format!("{} has a GPS position, {hint}", source.name));
-            } else if !positions.unchecked.is_empty() {
-                warnings.push(unchecked_warning(&join_first(positions.unchecked, MAX_NAMED_FILES)));
-            }
-        }
-        let sources = sources.into_iter().map(|source| source.without_position(self.remove_position)).collect();
-        Ok(CheckedSources { sources, warnings, unchecked })
+        let position_doubt = source::position_doubt(&sources)?;
+        Ok(CheckedSources { sources, notices: notes.notices(), position_doubt })
     }
 
     /// Looks at all paths first, so that a typo shares nothing. Blocks.
@@ -236,7 +224,7 @@ impl Share {
                 Ok((sources.into_iter().map(|source| source.named(name.clone())).collect(), notes))
             }
             // No path, or only `-`.
-            (Some(name), [] | [_]) => Ok((vec![ShareSource::stdin(name.clone())?], Notes::default())),
+            (Some(name), [] | [_]) => Ok((vec![ShareSource::stdin(name.clone(), filter)?], Notes::default())),
             (Some(_), _) => Err(Problem::new("usage", "--as names one file, and several are given")),
             (None, paths) if paths.iter().any(is_stdin) => {
                 Err(Problem::new("usage", "stdin needs a name: give --as NAME"))
@@ -290,6 +278,13 @@ impl Share {
         }
         Ok(())
     }
+}
+
+/// Fails unless a person agrees to share files that may keep their GPS position.
+async fn confirm_position(context: &mut Context, doubt: String) -> Result<(), Failure> {
+    context.notice(doubt).await?;
+    let question = Question::yes_or_no("share anyway?", Consent::Withheld { fallback: "nothing is shared" });
+    context.confirm(&question.unchanged("nothing was shared")).await
 }
 
 /// Says whether the user can go offline, in view of the `shared` files and all earlier ones. Without a relay, says nothing.

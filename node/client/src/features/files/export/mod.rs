@@ -1,4 +1,4 @@
-//! Exports a team: all its rooms that the user is in, as web pages and as JSON lines, with their files.
+//! Exports a team: its rooms as web pages and as JSON lines, with their files.
 //!
 //! The invariant: an export has only what a chat would show now, and overwrites no file. It appears once it is whole. A room is
 //! read once, from its oldest line on, and only one page of it is in memory.
@@ -9,17 +9,19 @@ mod html;
 mod index;
 mod pages;
 mod reading;
+mod sources;
 mod summary;
 
 use std::path::PathBuf;
 use std::time::Duration;
 
-use distchat_node::{RoomName, Team, TeamStanding};
+use distchat_node::{RoomName, Team};
 use futures::future::join_all;
 use tokio::sync::watch;
 
 use self::destination::Destination;
 use self::reading::TeamReader;
+use self::sources::Sources;
 pub use self::summary::ExportSummary;
 use self::summary::LeftOut;
 use super::blocking;
@@ -32,9 +34,17 @@ const FIRST_MEMBER_WAIT: Duration = Duration::from_secs(2);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ExportRequest {
-    pub team: String,
+    pub team: ExportScope,
     /// `None` for a new folder among the user's downloads.
     pub folder: Option<PathBuf>,
+}
+
+/// A team, and which of its rooms are exported.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ExportScope {
+    pub name: String,
+    /// Whether the user has asked for their private rooms and group messages, which other colleagues cannot read.
+    pub includes_private: bool,
 }
 
 /// How many lines have been read, and about how many there are.
@@ -53,16 +63,21 @@ pub async fn run(
     download_dir: Option<PathBuf>,
     progress: &watch::Sender<ExportProgress>,
 ) -> Result<ExportSummary, Problem> {
-    let team = node.team(request.team).await?;
+    let mut team = node.team(request.team.name).await?;
     check_exportable(node, &team)?;
     let folder = request.folder;
     let destination = blocking(move || Destination::begin(folder, download_dir)).await?;
 
     let mut left_out = LeftOut::new(&team);
+    if !request.team.includes_private {
+        left_out.has_unasked_rooms = team.private_rooms.iter().any(|private| !private.is_left);
+        team.private_rooms.clear();
+    }
     let rooms = open_rooms(node, &team, &mut left_out).await?;
     // This is read only now, because the node notes a room's lifetime when it opens the room.
     let disappearing: Vec<RoomName> = node.profile_state().await?.lifetimes().map(|(room, _)| room.clone()).collect();
-    left_out.rooms_behind = Box::pin(catch_up_rooms(node, &team, &rooms)).await?;
+    let sources = Sources::of(node, &team).await?;
+    left_out.rooms_behind = Box::pin(catch_up_rooms(node, &team, &rooms, sources)).await;
     for room in &rooms {
         gaps::settle(node, room.name()).await?;
     }
@@ -70,6 +85,7 @@ pub async fn run(
     open_gaps.retain(|gap| rooms.iter().any(|room| *room.name() == gap.room) && !disappearing.contains(&gap.room));
     left_out.missing_days = gaps::days(&open_gaps);
     left_out.rooms_with_gaps = open_gaps.into_iter().map(|gap| gap.room).collect();
+    left_out.may_come_later = sources.has_others && !left_out.rooms_with_gaps.is_empty();
     let mut total = 0;
     for room in &rooms {
         let counts = node.line_counts(Some(room.name().clone())).await.unwrap_or_default();
@@ -77,7 +93,7 @@ pub async fn run(
     }
     progress.send_replace(ExportProgress { done: 0, of: total, bytes: 0 });
 
-    let mut reader = TeamReader::new(&team, destination.output(), disappearing, progress, &mut left_out);
+    let mut reader = TeamReader::new(&team, sources, destination.output(), disappearing, progress, &mut left_out);
     let mut exported = Vec::new();
     for room in &rooms {
         exported.push(Box::pin(reader.export(room)).await?);
@@ -128,12 +144,9 @@ async fn open_rooms(node: &Client, team: &Team, left_out: &mut LeftOut) -> Resul
 }
 
 /// Fetches what the other members and the relay have. Returns the rooms that may still lack something.
-async fn catch_up_rooms(node: &Client, team: &Team, rooms: &[Room]) -> Result<Vec<RoomName>, Problem> {
-    let is_out = matches!(team.standing, TeamStanding::Removed | TeamStanding::Left);
-    let has_other_devices = node.devices().await?.len() > 1;
-    let is_only_computer = team.members.len() == 1 && !has_other_devices;
-    if is_out || is_only_computer {
-        return Ok(Vec::new());
+async fn catch_up_rooms(node: &Client, team: &Team, rooms: &[Room], sources: Sources) -> Vec<RoomName> {
+    if !sources.has_others {
+        return Vec::new();
     }
     let patience = if node.peers().is_empty() { Duration::ZERO } else { FIRST_MEMBER_WAIT };
     let mut shared = Vec::new();
@@ -141,7 +154,7 @@ async fn catch_up_rooms(node: &Client, team: &Team, rooms: &[Room]) -> Result<Ve
     for room in rooms {
         let is_alone =
             team.private_rooms.iter().any(|private| private.room == *room.name() && private.members.len() == 1);
-        if is_alone && !has_other_devices {
+        if is_alone && !sources.has_other_devices {
             continue;
         }
         shared.push(room);
@@ -149,5 +162,5 @@ async fn catch_up_rooms(node: &Client, team: &Team, rooms: &[Room]) -> Result<Ve
     }
     let results = join_all(waits).await;
     let failed = shared.into_iter().zip(results).filter(|(_, result)| result.is_err());
-    Ok(failed.map(|(room, _)| room.name().clone()).collect())
+    failed.map(|(room, _)| room.name().clone()).collect()
 }

@@ -10,6 +10,7 @@ use super::ExportProgress;
 use super::destination::Output;
 use super::entry::{self, Entry, Names};
 use super::pages::{ExportedRoom, RoomWriter};
+use super::sources::Sources;
 use super::summary::LeftOut;
 use crate::features::files::get::{self, Mode, SaveTarget};
 use crate::features::files::pieces::NO_HOLDER_TIMEOUT;
@@ -21,6 +22,7 @@ const BATCH: usize = 256;
 
 pub(super) struct TeamReader<'a> {
     team: &'a Team,
+    sources: Sources,
     output: Output,
     /// The profile's rooms that forget. Their lines would outlive their lifetime in an export.
     disappearing: Vec<RoomName>,
@@ -31,12 +33,13 @@ pub(super) struct TeamReader<'a> {
 impl<'a> TeamReader<'a> {
     pub(super) fn new(
         team: &'a Team,
+        sources: Sources,
         output: Output,
         disappearing: Vec<RoomName>,
         progress: &'a watch::Sender<ExportProgress>,
         left_out: &'a mut LeftOut,
     ) -> Self {
-        Self { team, output, disappearing, progress, left_out }
+        Self { team, sources, output, disappearing, progress, left_out }
     }
 
     pub(super) async fn export(&mut self, room: &Room) -> Result<ExportedRoom, Problem> {
@@ -103,6 +106,9 @@ impl<'a> TeamReader<'a> {
                     SaveTarget::File(folder.join(entry::file_path(&status.file))).check().await?;
                 }
                 self.left_out.note_file(&status.file.name);
+                let may_come =
+                    Box::pin(self.sources.may_bring(room.client(), &self.team.name, &status.file, &problem)).await?;
+                self.left_out.may_come_later |= may_come;
                 file_problem = Some(problem.message);
             }
             entries.push(Entry { line, file_problem });

@@ -8,13 +8,12 @@ use serde::Serialize;
 
 use super::destination::INDEX;
 use super::pages::{ExportedRoom, MISSING_FILES};
-use crate::base::enumeration::join_first;
+use crate::base::hints::Hints;
 use crate::base::plural::count;
+use crate::rpc::Problem;
 
 /// How many missing files the summary names. [`MISSING_FILES`] has all.
 const NAMED_FILES: usize = 5;
-/// How many private rooms it names.
-const NAMED_ROOMS: usize = 10;
 
 #[derive(Clone, Debug, Serialize)]
 pub struct ExportSummary {
@@ -27,9 +26,6 @@ pub struct ExportSummary {
     /// Those of the rooms that are private, or group messages.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     private_rooms: Vec<RoomName>,
-    /// The same rooms, as people know them.
-    #[serde(skip)]
-    private_titles: Vec<String>,
 }
 
 /// What a team has, or may have, and its export has not.
@@ -51,6 +47,12 @@ pub(super) struct LeftOut {
     #[serde(skip)]
     pub(super) missing_days: String,
     pub(super) left_private_rooms: u64,
+    /// Whether the user has private rooms or group messages, and has not asked for them. The export itself does not tell.
+    #[serde(skip)]
+    pub(super) has_unasked_rooms: bool,
+    /// Whether a later export may have a missing file or missing days.
+    #[serde(skip)]
+    pub(super) may_come_later: bool,
     /// What people call the private rooms, whose names have digits.
     #[serde(skip)]
     private_titles: BTreeMap<RoomName, String>,
@@ -58,14 +60,7 @@ pub(super) struct LeftOut {
 
 impl ExportSummary {
     pub(super) fn new(team: String, folder: &Path, rooms: &[ExportedRoom], left_out: LeftOut) -> Self {
-        let mut private_rooms = Vec::new();
-        let mut private_titles = Vec::new();
-        for room in rooms {
-            let Some(readers) = &room.private else { continue };
-            let kind = if readers.group { "the group message with" } else { "the private room" };
-            private_rooms.push(room.room.clone());
-            private_titles.push(format!("{kind} {}", room.heading()));
-        }
+        let private_rooms = rooms.iter().filter(|room| room.private.is_some()).map(|room| room.room.clone()).collect();
         Self {
             team,
             directory: folder.display().to_string(),
@@ -74,12 +69,17 @@ impl ExportSummary {
             files: rooms.iter().map(|room| room.files).sum(),
             left_out,
             private_rooms,
-            private_titles,
         }
     }
 
+    /// Returns the problem of an export that is worth repeating.
+    pub(crate) fn shortfall(&self) -> Option<Problem> {
+        let why = "the export is saved, but is not complete: export again once what it lacks is within reach";
+        self.left_out.may_come_later.then(|| Problem::new("unconfirmed", why))
+    }
+
     /// Returns the summary as notices, which the caller must escape.
-    pub(crate) fn notices(&self) -> Vec<String> {
+    pub(crate) fn notices(&self, hints: Hints) -> Vec<String> {
         let mut notices = vec![format!(
             "{} is exported, with {}, {} and {}, and without encryption: open {}",
             self.team,
@@ -88,11 +88,10 @@ impl ExportSummary {
             count(self.files, "file"),
             Path::new(&self.directory).join(INDEX).display(),
         )];
-        if !self.private_titles.is_empty() {
-            let titles = join_first(self.private_titles.clone(), NAMED_ROOMS);
-            notices.push(format!(
-                "take care who gets this export, since it has what other colleagues cannot read: {titles}"
-            ));
+        if self.left_out.has_unasked_rooms {
+            // On the page, the choice is next to this notice.
+            let hint = if hints == Hints::Controls { "" } else { "; --private includes them" };
+            notices.push(format!("left out: your private rooms and group messages{hint}"));
         }
         notices.extend(self.left_out.phrases().iter().map(|phrase| format!("left out: {phrase}")));
         notices

@@ -27,9 +27,6 @@ const UNCHECKED: [(usize, &[u8]); 14] = [
     (0, b"\0\0\x01\xba"),
     (28, b"\x80theora"),
 ];
-/// The same for archives: zip (and with it office documents), gzip, 7z, RAR and tar.
-const ARCHIVES: [(usize, &[u8]); 5] =
-    [(0, b"PK\x03\x04"), (0, b"\x1f\x8b\x08"), (0, b"7z\xbc\xaf"), (0, b"Rar!\x1a"), (257, b"ustar")];
 
 const MATROSKA_SIGNATURE: &[u8] = b"\x1a\x45\xdf\xa3";
 
@@ -75,7 +72,6 @@ impl Format {
         } else if is_webp || has(0, b"GIF89a") || has(0, b"<?xpacket") || has(0, b"<x:xmpmeta") {
             (Self::Embedding, 0)
         } else {
-            findings.is_archive = ARCHIVES.iter().any(|(at, signature)| has(*at, signature));
             (Self::Other, REST)
         }
     }

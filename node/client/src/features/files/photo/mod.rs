@@ -33,8 +33,6 @@ pub struct Findings {
     pub(crate) has_position: bool,
     /// The file may have a position that the filter leaves.
     pub is_unchecked: bool,
-    /// The file may have photos in it, which the filter leaves.
-    pub(crate) is_archive: bool,
     /// How many blocks of metadata were found so far.
     blocks: usize,
 }
