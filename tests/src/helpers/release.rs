@@ -5,7 +5,7 @@ use std::{fs, os::unix::fs::PermissionsExt, process::Command, time::UNIX_EPOCH};
 pub use super::command::has_command;
 use crate::{Launch, Machine, binary::workspace};
 
-/// When the files of releases 0.5 to 0.7 were written, in seconds since 1970.
+/// When the files of releases 0.5 to 0.8 were written, in seconds since 1970.
 const WRITTEN: i64 = 1_764_590_400;
 
 /// Unpacks the archive of a folder in `tests/data`, such as `release-0.5`, into a machine's data directory.
@@ -17,7 +17,7 @@ pub fn unpack(release: &str, machine: &Machine) {
     assert!(status.success(), "{} cannot be unpacked", archive.display());
 }
 
-/// Returns a profile of releases 0.5 to 0.7 so many days after it was written.
+/// Returns a profile of releases 0.5 to 0.8 so many days after it was written.
 pub fn later(machine: &Machine, profile: &str, days: i64) -> Launch {
     machine.chat(profile).clock(&clock_after(days)).options(["--linger", "0"])
 }

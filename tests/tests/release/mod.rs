@@ -21,6 +21,8 @@ mod v0_5;
 mod v0_6;
 #[cfg(target_os = "linux")]
 mod v0_7;
+#[cfg(target_os = "linux")]
+mod v0_8;
 
 #[cfg(not(unix))]
 skipped!("skipped: needs the signals, terminals or sockets of Unix": files, other_build, preview, state);
