@@ -122,8 +122,7 @@ export class Chat {
       this.#transcript?.jumpToUnread();
       byId("log").focus();
     });
-    const wanted = this.#tab.get("room") || this.#remembered.get("room");
-    const last = state.rooms.find(({ name }) => name === wanted) ?? state.rooms.find(isListed);
+    const last = this.#firstRoom(state.rooms);
     // Setting the room first keeps `open` from taking this for a return to the room, which would end its unread mark.
     this.room = last?.name ?? "";
     this.#showRoomNames();
@@ -195,6 +194,21 @@ export class Chat {
     const note = "This text is too long for a message. You can share it as a file.";
     const file = new File([text], "message.txt", { type: "text/plain" });
     offer(this.reader(room), [file], { to, isInThread: !!thread, note, sent });
+  }
+
+  /**
+   * A tab that is loaded again stays in its room. With a team, a new tab begins in no public room, since what the user writes
+   * first is probably meant for colleagues.
+   * @param {State["rooms"]} rooms
+   */
+  #firstRoom(rooms) {
+    const ofTab = rooms.find(({ name }) => name === this.#tab.get("room"));
+    if (ofTab) return ofTab;
+    const lastShown = rooms.find(({ name }) => name === this.#remembered.get("room"));
+    if (lastShown && lastShown.kind !== "public") return lastShown;
+    const listed = rooms.filter(isListed);
+    const ofTeams = listed.filter(({ name }) => teamNameOf(name));
+    return ofTeams.find(({ name }) => name.endsWith("/general")) ?? ofTeams[0] ?? lastShown ?? listed[0];
   }
 
   /** Returns the lines that a typed command may be about. */

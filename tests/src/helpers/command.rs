@@ -36,6 +36,14 @@ pub fn texts(launch: &Launch, room: &str) -> Vec<String> {
     messages.iter().map(|message| message["text"].as_str().unwrap().to_owned()).collect()
 }
 
+/// Returns the id of the profile's latest message in a room that is not deleted.
+#[track_caller]
+pub fn latest_own_id(launch: &Launch, room: &str) -> String {
+    let messages = run(launch, &["history", room, "-n", "10000"]);
+    let latest = messages.iter().rfind(|message| message["own"] == true && message["deleted"] != true);
+    string_of(&latest.unwrap()["id"])
+}
+
 pub fn author(launch: &Launch) -> String {
     run(launch, &["id"])[0]["author"].as_str().unwrap().to_owned()
 }

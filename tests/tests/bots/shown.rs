@@ -5,7 +5,12 @@ use std::fs;
 use distchat_node::{BotName, Concern, Key, Node, NotifyLevel, Page, Post, StateChange, Update};
 use distchat_tests::{
     Browser, Machine, PATIENCE,
-    helpers::{command::run, devices::link, page::Server, wait::eventually},
+    helpers::{
+        command::{latest_own_id, run},
+        devices::link,
+        page::Server,
+        wait::eventually,
+    },
     skip,
 };
 use serde_json::{Value, json};
@@ -94,7 +99,7 @@ fn commands_name_bot_and_owner_and_another_device_notifies() {
     let column = |field| run(ann, &["history", "general"]).iter().map(|line| line[field].clone()).collect::<Value>();
     run(ann, &["delete", "general", "--id", sent["id"].as_str().unwrap()]);
     assert_eq!(column("deleted"), json!([null, true]));
-    run(ann, &["delete", "general"]);
+    run(ann, &["delete", "general", "--id", &latest_own_id(ann, "general")]);
     assert_eq!([column("deleted"), column("bot")], [json!([true, true]), json!([null, "<bob>"])]);
 }
 

@@ -19,6 +19,16 @@ fn lone_node_exits_after_its_timeout() {
 }
 
 #[test]
+fn failed_command_in_a_pipe_sets_the_exit_code() {
+    let ann = Machine::loopback().chat("ann").options(["--linger", "0"]);
+    for command in ["/remove bob yes", "/reply to nobody", "/jion general"] {
+        let finished = ann.clone().run(format!("{command}\n/rooms\n").as_bytes());
+        assert_ne!(finished.code, Some(0), "{finished:?}");
+        assert!(finished.stdout.concat().contains(r#""event":"rooms""#), "{finished:?}");
+    }
+}
+
+#[test]
 fn node_exits_once_a_peer_has_its_posts_on_disk() {
     let machine = Machine::loopback();
     let mut bob = machine.chat("bob").room("general").start();

@@ -137,8 +137,9 @@ fn linked_owner_replaces_a_relay_that_is_gone() {
 fn delete_means_the_latest_message_of_either_device() {
     let team = team();
     run(&team.desktop, &["send", "dm/bob", "keep me"]);
-    run(&team.laptop, &["send", "dm/bob", "a slip"]);
-    run(&team.desktop, &["delete", "dm/bob"]);
+    let slip = string_of(&run(&team.laptop, &["send", "dm/bob", "a slip"])[0]["id"]);
+    assert_has(&run_plain(&team.desktop, &["delete", "dm/bob"], "", 2), &format!("--id {}", &slip[..8]));
+    run(&team.desktop, &["delete", "dm/bob", "--id", &slip]);
     let texts = fetch(&team.bob, "dm/ann");
     assert!(has_text(&texts, "keep me") && !has_text(&texts, "a slip"), "{texts:?}");
 }

@@ -3,7 +3,7 @@
 use distchat_tests::{
     Chat, Lan, PATIENCE,
     helpers::{
-        command::{command, run, texts},
+        command::{command, latest_own_id, run, texts},
         devices::{link, wait_standing},
         private::create_private_team,
         wait::{ask_until, greet, room_of, wait_event, wait_open},
@@ -36,7 +36,7 @@ fn direct_message_reaches_the_other_device_with_its_sender_gone() {
     laptop.send("/msg bob an anwser");
     desk.wait_text("an anwser");
     laptop.stop();
-    run(desk.launch(), &["edit", "dm/bob", "an answer"]);
+    run(desk.launch(), &["edit", "dm/bob", "--id", &latest_own_id(desk.launch(), "dm/bob"), "an answer"]);
     bob.restart();
     let answer = bob.wait_for("the answer", PATIENCE, |event| event["text"] == "an answer");
     assert_eq!(answer["author"], desk.author());

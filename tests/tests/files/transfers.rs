@@ -6,7 +6,7 @@ use distchat_tests::{
     Chat, Lan, Machine, PATIENCE,
     helpers::{
         chats::pair,
-        command::{command, run},
+        command::{command, latest_own_id, run},
         files::{folder, getting},
         wait::{eventually, wait_event},
     },
@@ -138,7 +138,7 @@ fn file_that_is_deleted_while_it_is_saved_fails() {
     let mut getting =
         command(ann.launch(), &["get", "general", "-o", "-", "image.iso"]).plain().command().spawn().unwrap();
     getting.stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
-    run(ann.launch(), &["delete", "general"]);
+    run(ann.launch(), &["delete", "general", "--id", &latest_own_id(ann.launch(), "general")]);
     let output = getting.wait_with_output().unwrap();
     assert!(!output.status.success(), "{:?}", output.status);
     assert!(output.stdout.len() < 2 * LARGE - 1, "{:?}", output.status);

@@ -16,7 +16,7 @@ use distchat_tests::{
     Machine,
     helpers::{
         chats::pair,
-        command::{run, texts},
+        command::{latest_own_id, run, texts},
         private::invitation_to,
         random::Random,
         wait::{greet, wait_event},
@@ -140,7 +140,7 @@ fn commands_edit_and_delete_only_own_messages() {
     greet(&[&bob]);
     ann.send("/delete");
     assert_eq!(wait_event(&bob, "deleted")["id"], second.id);
-    run(ann.launch(), &["edit", "general", "meet at ten"]);
+    run(ann.launch(), &["edit", "general", "--id", &first.id, "meet at ten"]);
     assert_eq!(wait_event(&bob, "edited")["id"], first.id);
 
     let foreign = bob.launch().clone().without_rooms().options(["delete", "general", "--id", &first.id]).run(b"");
@@ -164,13 +164,14 @@ fn delete_and_edit_show_which_text_went() {
     for text in ["first", "second", &format!("two\nrows \u{1b}[31m {invitation} {}", "x".repeat(5000))] {
         run(&ann, &["send", "general", text]);
     }
-    let long = said(&["delete", "general"]);
+    let long = said(&["delete", "general", "--id", &latest_own_id(&ann, "general")]);
     assert!(long.contains("is deleted; it was \"two rows "), "{long}");
     assert!(long.contains("team~… xx"), "{long}");
     assert!(long.len() < 500, "{long}");
     assert!(!long.contains('\u{1b}'));
-    assert!(said(&["edit", "general", "2nd"]).contains("is changed; it was \"second\""));
-    let lines = ann.plain().room("general").run(b"/delete\n/edit 1st\n").stderr.concat();
-    assert!(lines.contains("is deleted; it was \"2nd\""), "{lines}");
-    assert!(lines.contains("is changed; it was \"first\""), "{lines}");
+    let second = latest_own_id(&ann, "general");
+    assert!(said(&["edit", "general", "--id", &second, "2nd"]).contains("is changed; it was \"second\""));
+    let lines = ann.plain().room("general").run(b"third\n/edit 3rd\n/delete\n").stderr.concat();
+    assert!(lines.contains("is deleted; it was \"3rd\""), "{lines}");
+    assert!(lines.contains("is changed; it was \"third\""), "{lines}");
 }

@@ -3,7 +3,7 @@
 use distchat_tests::{
     Key, Machine, Terminal,
     helpers::{
-        command::run,
+        command::{latest_own_id, run},
         disk::is_remembered,
         screen::{WIDE, enter, sit, stop, wait_posted, wait_typed, write_down},
     },
@@ -52,7 +52,7 @@ fn command_erases_history_and_draft_while_no_chat_runs() {
     wait_typed(&ann, PASSWORD);
     stop(&mut ann);
     assert!(is_remembered(&launch, PASSWORD));
-    run(&launch, &["delete", "general", "--linger", "0"]);
+    run(&launch, &["delete", "general", "--linger", "0", "--id", &latest_own_id(&launch, "general")]);
     assert!(!is_remembered(&launch, PASSWORD));
     assert_history(&sit(launch, WIDE), &["hello"]);
 }

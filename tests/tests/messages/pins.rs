@@ -39,9 +39,10 @@ fn commands_pin_any_line_and_list_them() {
     let marks: Vec<Value> = command(&ann, &["history", "general"]).iter().map(|line| line["pinned"].clone()).collect();
     assert_eq!(marks, [json!(true), Value::Null, json!(true)]);
 
-    command(&ann, &["edit", "general", "new rota"]);
+    let rota = history[2]["id"].as_str().unwrap();
+    command(&ann, &["edit", "general", "--id", rota, "new rota"]);
     assert_eq!(texts(&pins()), ["wifi", "new rota"]);
-    command(&ann, &["delete", "general"]);
+    command(&ann, &["delete", "general", "--id", rota]);
     assert_eq!(texts(&pins()), ["wifi"]);
     assert_eq!(unpin().code, Some(0));
     assert_eq!(texts(&pins()), [""; 0]);

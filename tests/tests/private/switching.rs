@@ -68,8 +68,8 @@ fn piped_lines_behind_a_failed_switch_reach_no_other_readers() {
         let input = format!("{command}\nsecret\n/topic secret\n/join general\nfor all\n");
         assert_eq!(ann.clone().room("general").run(input.as_bytes()).code, Some(1), "{command}");
     }
-    // A bot accepts whoever writes, and goes on.
-    assert_eq!(ann.clone().room("general").run(b"/accept bob\n/accept\nfor all\n").code, Some(0));
+    // A bot accepts whoever writes, and goes on. Only its exit code says that there was nobody.
+    assert_eq!(ann.clone().room("general").run(b"/accept bob\n/accept\nfor all\n").code, Some(2));
     assert_eq!(texts(&ann, "general"), ["for all"; 10]);
 }
 

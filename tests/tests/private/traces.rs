@@ -6,7 +6,7 @@ use distchat_tests::{
     Launch, Machine,
     helpers::{
         chats::pair,
-        command::{author, run, texts},
+        command::{author, latest_own_id, run, texts},
         screen::{SIZE, sit, wait_company, wait_typed},
         wait::{eventually, greet},
     },
@@ -54,7 +54,7 @@ fn delete_command_erases_the_words_before_it_ends() {
     run(&ann, &["send", "general", "zq1swordfish"]);
     run(&ann, &["search", "zq1swordfish"]);
     assert!(is_indexed(&ann, "zq1swordfish"));
-    run(&ann, &["delete", "general"]);
+    run(&ann, &["delete", "general", "--id", &latest_own_id(&ann, "general")]);
     assert!(!is_indexed(&ann, "zq1swordfish"));
     assert_eq!(texts(&ann, "general"), [""]);
 }

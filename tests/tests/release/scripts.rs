@@ -3,13 +3,7 @@
 
 use distchat_tests::{
     Launch, Machine, PATIENCE,
-    helpers::{
-        command::{run, texts},
-        shell,
-        socket::RawSocket,
-        wait::ask_until,
-        webhook,
-    },
+    helpers::{socket::RawSocket, wait::ask_until, webhook},
     is,
 };
 use serde_json::{Value, json};
@@ -84,17 +78,6 @@ pub(super) fn emoji_of(reactions: &[Value]) -> Vec<&str> {
     reactions.iter().map(|reaction| reaction["emoji"].as_str().unwrap()).collect()
 }
 
-/// Sends a message, lets a webhook post, and runs a command. Returns its exit code, and the room's texts. A
-/// deleted one is empty.
-pub(super) fn revising(ann: Launch, command: &[&str]) -> (i32, Vec<String>) {
-    let _daemon = ann.clone().options(["daemon"]).start();
-    let url = webhook::add_hook(&ann, "ops", "ci");
-    run(&ann, &["send", "ops", "deploying"]);
-    webhook::post_text(&url, "green");
-    let finished = ann.clone().options(command).run(b"");
-    (finished.code.unwrap(), texts(&ann, "ops"))
-}
-
 /// Returns those of a webhook's two texts that a search in piped `history` finds.
 pub(super) fn searching_history(ann: Launch) -> Vec<&'static str> {
     let _daemon = ann.clone().options(["daemon"]).start();
@@ -129,37 +112,6 @@ fn bot_sees_the_last_emoji_and_then_all() {
     // A client of the socket keeps the reaction with the greatest key.
     let time_of = |reaction: &Value| reaction["key"][0].as_u64().unwrap();
     assert!(time_of(&on_socket[1]) < time_of(&on_socket[2]));
-}
-
-#[test]
-fn script_changes_its_own_message_behind_a_webhooks() {
-    for (command, expect) in [
-        (&["edit", "ops", "deployed"][..], ["deployed", "[bot] ci: green"]),
-        (&["delete", "ops"], ["", "[bot] ci: green"]),
-        (&["edit", "ops", "[bot] ci: red"], ["deploying", "[bot] ci: red"]),
-    ] {
-        let (code, texts) = revising(ann(), command);
-        assert_eq!(code, 0, "{command:?}");
-        assert_eq!(texts, expect);
-    }
-}
-
-#[test]
-fn edit_that_names_another_bot_changes_nothing_behind_a_webhook() {
-    let (code, texts) = revising(ann(), &["edit", "ops", "[bot] cd: done"]);
-    assert_eq!(code, 8);
-    assert_eq!(texts, ["deploying", "[bot] ci: green"]);
-}
-
-#[test]
-fn typed_delete_skips_no_webhook() {
-    let ann = ann();
-    let _daemon = ann.clone().options(["daemon"]).start();
-    run(&ann, &["send", "ops", "keep this"]);
-    webhook::post_text(&webhook::add_hook(&ann, "ops", "ci"), "a password");
-    let screen = shell::start_as_job(&ann, r#""$@""#, &["delete", "ops"]).wait_text("code 8");
-    assert!(screen.contains("--id"), "{screen}");
-    assert_eq!(texts(&ann, "ops"), ["keep this", "[bot] ci: a password"]);
 }
 
 #[test]

@@ -103,7 +103,7 @@ fn hidden_text_and_file_show_nowhere_until_they_are_shown_again() {
     bob.restart();
     wait_hidden(&bob, GENERAL, &text, "ann");
     wait_hidden(&bob, GENERAL, &file, "ann");
-    run(bob.launch(), &["edit", GENERAL, "@ann the door still opens with swordfish"]);
+    run(bob.launch(), &["edit", GENERAL, "--id", &text, "@ann the door still opens with swordfish"]);
     // An edit of a hidden message shows nowhere, so Ann waits until she has all that Bob has.
     let fingerprint = |chat: &Chat| {
         let response = ask_socket(chat, json!({"do": "fingerprint", "room": GENERAL}));
@@ -139,7 +139,8 @@ fn hidden_text_and_file_show_nowhere_until_they_are_shown_again() {
     // The author's `delete` means the hidden message, and not the one before it.
     hide(&ann, GENERAL, &text, 0);
     wait_hidden(&bob, GENERAL, &text, "ann");
-    let said = run_plain(bob.launch(), &["delete", GENERAL], "", 0);
+    assert_has(&run_plain(bob.launch(), &["delete", GENERAL], "", 2), &format!("--id {}", &text[..8]));
+    let said = run_plain(bob.launch(), &["delete", GENERAL, "--id", &text], "", 0);
     assert_eq!(said.matches("change any password").count(), 1, "{said}");
     wait_message(&ann, GENERAL, |message| message["id"] == text && message["hidden_by"].is_null());
     assert_has(&hide(&ann, GENERAL, &text, 8), "deleted already");

@@ -5,6 +5,7 @@ mod commands;
 mod copies;
 mod departures;
 mod export;
+mod first_room;
 mod former_colleagues;
 mod hiding;
 mod intruder;

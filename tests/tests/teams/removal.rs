@@ -3,7 +3,7 @@
 use distchat_tests::{
     Chat, Machine, PATIENCE, gauge,
     helpers::{
-        command::{assert_has, attempt, first_of_kind, run},
+        command::{assert_has, attempt, first_of_kind, latest_own_id, run},
         files::{get, share},
         team::{GENERAL, accept, invite},
         wait::{eventually, wait_event, wait_open},
@@ -137,7 +137,7 @@ fn bot_and_daemon_follow_untouched_and_ignore_what_a_lagging_member_brings() {
         wait_members(chat, &["ann", "bob", "bot", "box"]);
     }
     post(&bot, SECRET);
-    run(eve.launch(), &["edit", GENERAL, "deploy two"]);
+    run(eve.launch(), &["edit", GENERAL, "--id", &latest_own_id(eve.launch(), GENERAL), "deploy two"]);
     run(eve.launch(), &["pin", GENERAL]);
     eve.say("deploy three");
     bob.wait_text("deploy three");

@@ -12,6 +12,11 @@ export async function reload() {
   await page.reload();
 }
 
+/** Makes the next load that of a new tab. */
+export async function forgetTab() {
+  await page.evaluate(() => sessionStorage.clear());
+}
+
 export async function clickContaining(name) {
   await page.getByRole("button", { name }).click();
 }

@@ -18,6 +18,8 @@ pub(super) struct Destination {
     has_failed_to_enter: bool,
     /// The refused `/join` of a public room. The user confirms it by entering it again.
     refused_join: Option<String>,
+    /// The default room and the reason not to post there, until the user enters it.
+    unchosen: Option<(RoomName, String)>,
     /// The rooms that others have left for a successor, each with its alert.
     moves: BTreeMap<RoomName, Alert>,
 }
@@ -31,6 +33,22 @@ fn offers_group(report: &Report) -> bool {
 impl Destination {
     pub(super) fn room(&self) -> Option<&RoomName> {
         self.room.as_ref()
+    }
+
+    /// Refuses posts in the public default room, since they may be meant for a team's room.
+    pub(super) fn refuse_posts_in(&mut self, default_room: RoomName, team_room: Option<&RoomName>) {
+        let example = team_room.map_or("TEAM/ROOM", RoomName::as_str);
+        let reason = format!(
+            "this profile has a team, so name the room: `--room {example}`, or `--room {default_room}` for everybody on \
+             this network"
+        );
+        self.unchosen = Some((default_room, reason));
+    }
+
+    /// Returns why nothing may be posted in the current room, if the user has not chosen it.
+    pub(super) fn refusal_of_posts(&self) -> Option<String> {
+        let (room, reason) = self.unchosen.as_ref()?;
+        (self.room() == Some(room)).then(|| reason.clone())
     }
 
     /// Whether entering has failed. The lines that follow were meant for that room, and must not go to the current one.
@@ -60,7 +78,8 @@ impl Destination {
         // Line mode takes no answer, so a question ends a command as an error does.
         let has_failed =
             outcome.reports.iter().any(|report| matches!(report, Report::Error { .. } | Report::Question(_)));
-        if outcome.entered.is_some() {
+        if let Some(entered) = &outcome.entered {
+            self.unchosen.take_if(|(room, _)| room == entered);
             self.has_failed_to_enter = false;
             self.refused_join = None;
         } else if (self.is_entering && has_failed) || outcome.reports.iter().any(offers_group) {

@@ -31,8 +31,8 @@ impl Session {
         let has_lingered = matches!(stop, StopReason::Done);
         let mut has_reader = !matches!(stop, StopReason::Closed(_));
         let mut result = match stop {
-            StopReason::Done => match self.unsent_exit_code {
-                // The message is empty, since each unsent line has been reported.
+            StopReason::Done => match self.unsent_exit_code.or(self.failed_exit_code) {
+                // The message is empty, since each failure has been reported.
                 Some(code) => Err(Failure { message: String::new(), code }),
                 None => Ok(()),
             },

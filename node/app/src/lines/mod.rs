@@ -25,7 +25,7 @@ use distchat_client::base::system::signals::Signals;
 use distchat_client::execute::outbox::{Finished, Outbox};
 use distchat_client::execute::review::attempt::{self, LineOrigin};
 use distchat_client::execute::review::{Entry, Facts, Verdict, review};
-use distchat_client::execute::session::{self, SessionOptions};
+use distchat_client::execute::session::{self, SessionOptions, TeamStart};
 use distchat_client::execute::{Outcome, profile, slash};
 use distchat_client::features::files::deposit::{AwaitedDeposits, DepositNews};
 use distchat_client::features::handover;
@@ -70,6 +70,8 @@ pub(crate) struct Session {
     outbox: Outbox,
     /// The exit code of the first message that could not be sent.
     unsent_exit_code: Option<u8>,
+    /// The exit code of a script's first command that has failed. An unsent message matters more.
+    failed_exit_code: Option<u8>,
     /// Set once the input is done with. Completes when others have the messages, or `--linger` is over.
     lingering: Option<BoxFuture<'static, ()>>,
     started_ms: u64,
@@ -191,6 +193,7 @@ impl Session {
             latest: is_started_by_person.then(LatestMessages::default),
             outbox,
             unsent_exit_code: None,
+            failed_exit_code: None,
             lingering: None,
             started_ms: clock::now_millis(),
             events,
@@ -249,6 +252,7 @@ impl Session {
                 Err(problem) => self.printer.say(&problem.into()),
             }
         }
+        self.avoid_default_room().await;
         if let Some(state) = &self.person_state
             && let Some(notice) = self.options.resume_new_room(&self.node, state).await
         {
@@ -258,6 +262,21 @@ impl Session {
         let sets_nick = is_person || self.node.attached_to().is_some();
         let nick = if sets_nick { self.options.nick.take() } else { None };
         self.outbox.begin(session::begin(self.node.clone(), self.options.rooms.clone(), nick, is_person));
+    }
+
+    /// On a profile with a team, a person begins in the team. A script still reads the default room, but cannot post there.
+    async fn avoid_default_room(&mut self) {
+        let team_start = self.options.team_start(&self.node).await.unwrap_or_else(|problem| {
+            self.printer.say(&problem.into());
+            Some(TeamStart::default())
+        });
+        let Some(team_start) = team_start else { return };
+        if self.is_person() {
+            self.options.rooms = team_start.room.into_iter().collect();
+            self.say_if_any(team_start.notice.map(Report::Notice));
+        } else if let Some(default_room) = self.options.rooms.first() {
+            self.destination.refuse_posts_in(default_room.clone(), team_start.room.as_ref());
+        }
     }
 
     fn is_person(&self) -> bool {
@@ -282,6 +301,11 @@ impl Session {
         let parsed = slash::read(line.clone()).command();
         let room = self.destination.room().cloned();
         let command = parsed.as_ref().ok().and_then(Option::as_ref);
+        if command.is_some_and(Command::is_for_readers)
+            && let Some(reason) = self.destination.refusal_of_posts()
+        {
+            return self.report_unsent(self.input.line_number(), "held-back".into(), &reason);
+        }
         let origin = if self.input.is_typed() { LineOrigin::Lines } else { LineOrigin::Script };
         // Whether the line is meant to switch to a private room or a conversation.
         let tries_to_enter = attempt::is_attempt(&line, room.as_ref(), origin);
@@ -311,7 +335,7 @@ impl Session {
             Ok(None) => {}
             Err(complaint) => {
                 self.destination.line_refused(tries_to_enter);
-                self.printer.say(&complaint.into());
+                self.report_failed_command(complaint.into());
             }
             Ok(Some(Command::Post(Post::Text { text }))) => self.post_text(room, text),
             Ok(Some(command)) => {
@@ -370,6 +394,14 @@ impl Session {
     /// Reports a failed post or transfer, now and in the exit code.
     fn report_failure(&mut self, problem: Problem) {
         self.unsent_exit_code.get_or_insert(Failure::from(problem.clone()).code);
+        self.printer.say(&problem.into());
+    }
+
+    /// A person has seen the error, and gone on. A script may learn of it only from the exit code.
+    fn report_failed_command(&mut self, problem: Problem) {
+        if !self.is_person() {
+            self.failed_exit_code.get_or_insert(Failure::from(problem.clone()).code);
+        }
         self.printer.say(&problem.into());
     }
 
@@ -572,6 +604,9 @@ impl Session {
         for report in &outcome.reports {
             match report {
                 Report::Question(question) => self.refuse_unconfirmed(question),
+                Report::Error { code, message } => {
+                    self.report_failed_command(Problem { code: code.clone(), message: message.clone() });
+                }
                 report => self.say(report),
             }
         }
@@ -635,7 +670,7 @@ impl Session {
                 self.printer.say(&Report::Error { code: "not-utf8".into(), message: NOT_UTF8.to_owned() });
             }
             Some(StdinEvent::Broken(message)) => {
-                self.printer.say(&Report::Error { code: "input".into(), message });
+                self.report_failure(Problem::new("input", message));
                 self.input.end();
             }
         }

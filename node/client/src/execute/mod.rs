@@ -41,7 +41,8 @@ pub struct ExecutionContext {
     pub token: Option<PostToken>,
     /// Whether a typed reaction is added to the user's others, or taken back. Otherwise it replaces them.
     pub adds_reaction: bool,
-    /// The line that was the default target when the user began to type a post. A newer one may have come since.
+    /// The line that was the default target when the user began to type a post, or that a script has last posted. A newer one
+    /// may have come since.
     pub target: Option<Key>,
     /// The folder that the options name for downloads.
     pub download_dir: Option<std::path::PathBuf>,

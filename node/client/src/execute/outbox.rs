@@ -9,10 +9,10 @@
 //! | a post that may have to give the person a name first | no | yes |
 //! | the transfer of a file | yes | no |
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use distchat_node::{Message, Post, RoomName};
+use distchat_node::{Key, Message, Post, RoomName};
 use futures::future::BoxFuture;
 use futures::stream::FuturesOrdered;
 use futures::{FutureExt, StreamExt};
@@ -20,6 +20,7 @@ use futures::{FutureExt, StreamExt};
 use crate::execute::transfers::Transfers;
 use crate::execute::{self, ExecutionContext, Outcome, profile};
 use crate::features::files::deposit;
+use crate::features::files::report::FileReport;
 use crate::features::handover;
 use crate::features::private::former::ReaderChecks;
 use crate::features::team::mentions::MentionChecks;
@@ -64,6 +65,8 @@ pub struct Outbox {
     policy: Policy,
     /// The name that a script has chosen.
     nick: Option<String>,
+    /// The latest line that a script has posted in each room. Its `/edit` and `/delete` mean only these.
+    latest_posted: BTreeMap<RoomName, Key>,
     waiting: VecDeque<QueuedJob>,
     /// Either posts, or one command.
     running: FuturesOrdered<BoxFuture<'static, Vec<Finished>>>,
@@ -90,6 +93,7 @@ impl Outbox {
             opens_rooms: false,
             policy,
             nick: None,
+            latest_posted: BTreeMap::new(),
             waiting: VecDeque::new(),
             running: FuturesOrdered::new(),
             finished: VecDeque::new(),
@@ -177,6 +181,9 @@ impl Outbox {
         if self.policy.checks_mentions() {
             self.queue_mention_check(&finished);
         }
+        if !self.policy.is_person() {
+            self.note_posted(&finished);
+        }
         // A front end with dialogs shows an alert about former colleagues instead.
         if !self.policy.has_dialogs() {
             self.queue_reader_check(&finished);
@@ -195,6 +202,31 @@ impl Outbox {
             self.command_runs = false;
         }
         Some(finished)
+    }
+
+    fn note_posted(&mut self, finished: &Finished) {
+        match finished {
+            Finished::Post { room, result: Ok(Some(line)), .. } => {
+                self.latest_posted.insert(room.clone(), line.key);
+            }
+            Finished::Command { from: Some(room), outcome: Outcome { posted: Some(key), .. } } => {
+                self.latest_posted.insert(room.clone(), *key);
+            }
+            // The key of a `/msg` is not known here, and the line before it is not the latest any more.
+            Finished::Command { outcome: Outcome { written_to: Some(room), .. }, .. } => {
+                self.latest_posted.remove(room);
+            }
+            Finished::Transfer(reports) => {
+                for report in reports {
+                    if let Report::File(report) = report
+                        && let FileReport::Shared { room, file } = &**report
+                    {
+                        self.latest_posted.insert(room.clone(), file.key);
+                    }
+                }
+            }
+            _ => {}
+        }
     }
 
     fn queue_mention_check(&mut self, finished: &Finished) {
@@ -259,6 +291,9 @@ impl Outbox {
         }
         let mut context = ExecutionContext::new(self.node.clone(), from.clone(), self.policy);
         context.nick.clone_from(&self.nick);
+        if matches!(&command, Command::Post(post) if post.is_revision()) {
+            context.target = from.as_ref().and_then(|room| self.latest_posted.get(room)).copied();
+        }
         context.download_dir.clone_from(&self.transfers.download_dir);
         self.start_command(from, execute::execute(context, command));
     }

@@ -3,13 +3,13 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use distchat_node::{ProfileState, RoomName};
+use distchat_node::{ProfileState, RoomName, TeamStanding};
 
 use crate::execute::{Outcome, commands, profile};
 use crate::features::homes::new_room;
 use crate::features::private;
 use crate::model::report::Report;
-use crate::rpc::Client;
+use crate::rpc::{Client, Problem};
 
 /// The options that all chats have.
 #[derive(Clone, Debug)]
@@ -33,10 +33,57 @@ pub struct SessionOptions {
     pub second_window: Option<String>,
 }
 
+/// How a chat begins on a profile with a team, if the user has named no room. What they write first is probably meant for
+/// colleagues, so it must not go to a public room.
+#[derive(Clone, Debug, Default)]
+pub struct TeamStart {
+    /// The team's room to begin in. A newcomer who waits to be let in has none.
+    pub room: Option<RoomName>,
+    /// Tells such a newcomer why no room is shown.
+    pub notice: Option<String>,
+}
+
 impl SessionOptions {
-    /// Returns the rooms in which a person begins: those given, or else those joined, or else the default ones.
-    pub fn first_rooms(&self, state: &ProfileState) -> Vec<RoomName> {
-        if self.rooms_are_given || state.joined.is_empty() { self.rooms.clone() } else { state.joined.clone() }
+    /// Returns `None` if the user has named the rooms, or has no team.
+    pub async fn team_start(&self, node: &Client) -> Result<Option<TeamStart>, Problem> {
+        if self.rooms_are_given || !node.capabilities().teams {
+            return Ok(None);
+        }
+        let mut teams = node.teams().await?;
+        teams.retain(|team| {
+            matches!(team.standing, TeamStanding::Member | TeamStanding::Joining | TeamStanding::Behind)
+        });
+        if teams.is_empty() {
+            return Ok(None);
+        }
+        let state = node.profile_state().await?;
+        for team in &teams {
+            // A room that is not open was left, and beginning in it would enter it again.
+            let is_in_use = |room: &&RoomName| {
+                node.room_info(room).is_some() && !state.is_closed(room) && !team.archived.contains(room)
+            };
+            if let Some(room) = team.rooms.iter().find(is_in_use) {
+                return Ok(Some(TeamStart { room: Some(room.clone()), notice: None }));
+            }
+        }
+        let awaited = teams.iter().find(|team| team.standing == TeamStanding::Joining);
+        let notice =
+            awaited.map(|team| format!("you are not in {} yet: its rooms come once a member is online", team.name));
+        Ok(Some(TeamStart { room: None, notice }))
+    }
+
+    /// Returns the rooms in which a person begins: those given, or else the team's and those joined, or else the default ones.
+    pub fn first_rooms(&self, state: &ProfileState, team_start: Option<&TeamStart>) -> Vec<RoomName> {
+        let Some(team_start) = team_start else {
+            return if self.rooms_are_given || state.joined.is_empty() {
+                self.rooms.clone()
+            } else {
+                state.joined.clone()
+            };
+        };
+        let mut rooms = state.joined.clone();
+        rooms.extend(team_start.room.clone().filter(|room| !state.joined.contains(room)));
+        rooms
     }
 
     /// If a person has left the first of these rooms for a [new one](new_room) on this network, puts that first, so that they
@@ -53,17 +100,22 @@ impl SessionOptions {
     }
 }
 
-/// Opens rooms. The first one becomes the current room.
+/// Opens rooms. The first one becomes the current room. If it cannot be opened, none does: another has other readers.
 ///
 /// `nick` is posted in all open rooms. If the user `is_person`, and not a script, it is also saved in the profile.
 pub async fn open(node: Client, rooms: Vec<RoomName>, nick: Option<String>, is_person: bool) -> Outcome {
     let mut outcome = Outcome::default();
+    let first_room = rooms.first().cloned();
+    let mut has_opened_any = false;
     for name in rooms {
         // A room that another program has already opened sends no event, so it is reported here.
         outcome.reports.extend(node.room_info(&name).map(Report::Switched));
         match node.open_room(&name).await {
             Ok(_) => {
-                outcome.current.get_or_insert(name);
+                has_opened_any = true;
+                if first_room.as_ref() == Some(&name) {
+                    outcome.current = Some(name);
+                }
             }
             Err(error) => {
                 outcome.failure.get_or_insert_with(|| format!("no room could be opened: {error}"));
@@ -72,7 +124,7 @@ pub async fn open(node: Client, rooms: Vec<RoomName>, nick: Option<String>, is_p
         }
     }
     // It is a failure only if no room at all has opened.
-    if outcome.current.is_some() {
+    if has_opened_any {
         outcome.failure = None;
     }
     if let Some(nick) = nick {

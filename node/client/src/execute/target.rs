@@ -1,13 +1,18 @@
 //! Which line a post is about, if the user has not pointed at one.
+//!
+//! A person, their scripts and their webhooks all write with one key. So only a person may edit or delete "my latest message":
+//! a script must name the message, or have posted it in this run.
 
-use distchat_node::{BotName, Key, Line, Page, Post};
+use distchat_node::{Key, Line, Page, Post, RoomName};
 
 use crate::model::command::KEY_CHOSEN_LATER;
-use crate::model::policy::Policy;
+use crate::model::policy::{Asking, Policy, Stdin};
 use crate::rpc::{Problem, Room};
 
 /// How many lines are searched at once.
 pub const LOOK_BACK: usize = 200;
+/// The longest text that a refusal repeats in the command that it prints.
+const MAX_REPEATED_TEXT_BYTES: usize = 200;
 
 /// Returns the target of a post, if it has yet to be chosen.
 pub fn unchosen_target(post: &mut Post) -> Option<&mut Key> {
@@ -76,48 +81,37 @@ impl DefaultTarget {
         }
     }
 
-    /// Returns the default for a script. The script may have written a bot's line itself, so such lines fit, too.
-    fn of_script(post: &Post) -> Self {
-        let of_person = Self::of(post);
-        if post.is_revision() { Self { fits: is_revisable, ..of_person } } else { of_person }
+    /// Returns the default outside of a person's chat. There the user may mean their bot's line, so such lines fit, too.
+    fn with_bots(post: &Post) -> Self {
+        let in_chat = Self::of(post);
+        if post.is_revision() { Self { fits: is_revisable, ..in_chat } } else { in_chat }
     }
 }
 
 /// Returns the line that a post is about: the one whose id begins with these digits, or else its [`DefaultTarget`].
 pub(super) async fn find(room: &Room, post: &Post, id: Option<&str>, policy: Policy) -> Result<Line, Problem> {
-    let is_person = policy.is_person_in_chat();
-    let target = if is_person { DefaultTarget::of(post) } else { DefaultTarget::of_script(post) };
-    let wanted = target.wanted;
-    let code = target.error_code;
-    let mut found = newest_that_fits(room, &target, id, is_person, &[]).await?;
-    // A webhook may have posted since the script did. Somebody who types the command may mean that post, and is refused.
-    let is_unsure = id.is_none() && found.as_ref().is_some_and(|line| may_be_of_another_bot(post, line));
-    if is_unsure && !policy.is_person() {
-        found = newest_before_webhooks(room, &target, post).await?.or(found);
-    }
-    let Some(line) = found else {
+    let is_in_chat = policy.is_person_in_chat();
+    let target = if is_in_chat { DefaultTarget::of(post) } else { DefaultTarget::with_bots(post) };
+    let Some(line) = newest_that_fits(room, &target, id, is_in_chat).await? else {
         let which = id.map(|id| format!(" and has the id {id}")).unwrap_or_default();
-        return Err(Problem::new(code, format!("{} has no {wanted}{which}", room.name())));
+        return Err(Problem::new(target.error_code, format!("{} has no {}{which}", room.name(), target.wanted)));
     };
-    match objection(room, post, &line, id.is_some()).await? {
-        Some(why) => Err(Problem::new(code, why)),
-        None => Ok(line),
+    if !post.is_revision() {
+        return Ok(line);
     }
+    if let Some(why) = objection(room, &line, id.is_some()).await? {
+        return Err(Problem::new(target.error_code, why));
+    }
+    if id.is_none() {
+        check_unnamed(room.name(), post, &line, policy)?;
+    }
+    Ok(line)
 }
 
-/// Returns the newest line that fits, apart from those of the room's webhooks. An edit that names a bot finds only a line
-/// of that bot, which may be a webhook.
-async fn newest_before_webhooks(room: &Room, target: &DefaultTarget, post: &Post) -> Result<Option<Line>, Problem> {
-    // Without the list, no line is skipped, and the bot's line is refused.
-    let mut hooks = room.client().hooks().await.unwrap_or_default();
-    hooks.retain(|hook| hook.room == *room.name());
-    let mut skipped_bots: Vec<BotName> = hooks.iter().filter_map(|hook| hook.name.parse().ok()).collect();
-    skipped_bots.retain(|bot| !is_edit_by(post, bot));
-
-    let hides_muted = false;
-    let found = newest_that_fits(room, target, None, hides_muted, &skipped_bots).await?;
-    let names_bot = matches!(post, Post::Edit { text, .. } if text.starts_with("[bot] "));
-    Ok(found.filter(|line| line.bot.is_some() || !names_bot))
+/// Whether a person may have typed the command, though it looks like a script's. Windows runs the commands of a batch file
+/// exactly like typed ones, so there a terminal is asked before its latest message is changed.
+pub(super) fn may_be_person(policy: Policy) -> bool {
+    cfg!(windows) && policy.asking == Asking::InShell(Stdin::Terminal) && policy.is_for_people()
 }
 
 async fn newest_that_fits(
@@ -125,13 +119,11 @@ async fn newest_that_fits(
     target: &DefaultTarget,
     id: Option<&str>,
     hides_muted: bool,
-    skipped_bots: &[BotName],
 ) -> Result<Option<Line>, Problem> {
     let is_meant = |line: &&Line| {
         let is_muted = hides_muted && line.muted;
         let has_id = id.is_none_or(|id| line.key.id.to_string().starts_with(id));
-        let is_skipped = line.bot.as_ref().is_some_and(|bot| skipped_bots.contains(bot));
-        (target.fits)(line) && !is_muted && !is_skipped && has_id
+        (target.fits)(line) && !is_muted && has_id
     };
     let mut page = room.lines(target.among.clone()).await?;
     loop {
@@ -145,11 +137,8 @@ async fn newest_that_fits(
     }
 }
 
-/// Says why a post must not be about this line. `is_named` is whether the user has given its id.
-async fn objection(room: &Room, post: &Post, line: &Line, is_named: bool) -> Result<Option<String>, Problem> {
-    if !post.is_revision() {
-        return Ok(None);
-    }
+/// Says why this line cannot be edited or deleted. `is_named` is whether the user has given its id.
+async fn objection(room: &Room, line: &Line, is_named: bool) -> Result<Option<String>, Problem> {
     if !is_named && line.future && is_forked(room).await? {
         let why = "since this computer's clock was wrong, it is not known which message is your latest: give its id";
         return Ok(Some(why.to_owned()));
@@ -157,26 +146,37 @@ async fn objection(room: &Room, post: &Post, line: &Line, is_named: bool) -> Res
     if let Some(earlier) = &line.earlier {
         return Ok(Some(format!("this message was written in {earlier}: it can only be deleted, and only there")));
     }
-    if !is_named && may_be_of_another_bot(post, line) {
-        let verb = if matches!(post, Post::Edit { .. }) { "edit" } else { "delete" };
-        let name = room.name();
-        let id = line.key.id.short();
-        return Ok(Some(format!(
-            "nothing was changed, since the latest message is a bot's, and another program may have sent it: \
-             `distchat {verb} {name} --id {id}` chooses it, and `distchat history {name} --json` has all ids"
-        )));
-    }
     Ok(None)
 }
 
-/// Whether a script would change a bot's line that need not be its own. Webhooks and other scripts write with the same key.
-/// An edit that names the same bot leaves no doubt.
-fn may_be_of_another_bot(post: &Post, line: &Line) -> bool {
-    post.is_revision() && line.bot.as_ref().is_some_and(|bot| !is_edit_by(post, bot))
+/// Refuses to edit or delete the latest line without its id, unless a person means a line of their own.
+fn check_unnamed(room: &RoomName, post: &Post, latest: &Line, policy: Policy) -> Result<(), Problem> {
+    let is_script = !policy.is_person() && !may_be_person(policy);
+    let why = if policy.asking == Asking::Never {
+        "this run has posted no message here, and the latest may be a person's or another program's"
+    } else if is_script {
+        "a script needs --id: the latest message may be a person's or another program's"
+    } else if latest.bot.is_some() {
+        "the latest message is a bot's"
+    } else {
+        return Ok(());
+    };
+    let command = command_with_id(room, post, latest);
+    let advice = format!("`{command}` chooses the latest, and `send --json` and `history --json` print ids");
+    Err(Problem::new("held-back", format!("nothing was changed, since {why}; {advice}")))
 }
 
-fn is_edit_by(post: &Post, bot: &BotName) -> bool {
-    matches!(post, Post::Edit { text, .. } if text.starts_with(&bot.prefix()))
+/// Returns the command for a shell that makes this edit or deletion of a line.
+fn command_with_id(room: &RoomName, post: &Post, line: &Line) -> String {
+    let id = line.key.id.short();
+    let Post::Edit { text, .. } = post else { return format!("distchat delete {room} --id {id}") };
+    // Shells differ in what these characters mean between double quotes.
+    let needs_escapes = text.contains(|character: char| character.is_control() || "\"$`\\!%".contains(character));
+    if needs_escapes || text.len() > MAX_REPEATED_TEXT_BYTES {
+        return format!("distchat edit {room} --id {id} TEXT");
+    }
+    let end_of_options = if text.starts_with('-') { "-- " } else { "" };
+    format!("distchat edit {room} --id {id} {end_of_options}\"{text}\"")
 }
 
 /// Whether the user's messages in this room have several branches, so that none is known to be the latest.

@@ -164,7 +164,7 @@ impl Scene {
 
     /// Begins the chat with these options, and returns the rooms that it lists.
     pub(super) fn begin(&mut self, rooms: &[RoomName], rooms_are_given: bool) -> Vec<RoomName> {
-        self.app.begin(&SessionOptions {
+        let options = SessionOptions {
             rooms: rooms.to_vec(),
             rooms_are_given,
             nick: None,
@@ -174,7 +174,8 @@ impl Scene {
             requests: false,
             attached: None,
             second_window: None,
-        });
+        };
+        self.app.begin(&options, None);
         for effect in std::mem::take(&mut self.app.effects) {
             self.perform(effect);
         }

@@ -7,7 +7,7 @@ use distchat_tests::{
     faults::{DiskError, Operations},
     helpers::{
         chats::talk,
-        command::{assert_has, attempt, find_line, first_of_kind, has_text, offline, run, run_plain},
+        command::{assert_has, attempt, find_line, first_of_kind, has_text, latest_own_id, offline, run, run_plain},
         devices::{copy_profile, link},
         private::{invitation, members, remove_eve},
         wait::{ask_until, eventually, greet, wait_event},
@@ -62,7 +62,7 @@ fn what_a_follower_wrote_offline_shows_alike_and_what_the_removed_adds_does_not(
     bob.stop();
     ann.ask("/remove eve yes", "moved");
     eve.say_and_wait("too late");
-    run(&offline(&bob), &["edit", "p/team", "corrected"]);
+    run(&offline(&bob), &["edit", "p/team", "--id", &latest_own_id(&offline(&bob), "p/team"), "corrected"]);
     run(&offline(&bob), &["send", "p/team", "from the train"]);
     bob.restart();
     eventually("bob has it", || has_text(&shown(bob.launch()), "too late"));

@@ -5,7 +5,7 @@ use distchat_tests::{
     helpers::release::{is_release, other},
 };
 
-use crate::release::scripts::{ALERT, COMMIT, alerting, emoji_of, revising, searching_history, watching_reactions};
+use crate::release::scripts::{ALERT, COMMIT, alerting, emoji_of, searching_history, watching_reactions};
 
 fn released() -> Launch {
     other(Machine::loopback().chat("ann"))
@@ -21,11 +21,6 @@ fn release_0_6_serves_its_scripts() {
     let reactions = watching_reactions(released());
     assert_eq!(emoji_of(&reactions.printed), ["👀", "✅"]);
     assert_eq!(emoji_of(&reactions.on_socket), ["👀", "✅"]);
-    for (command, own_text) in [(&["edit", "ops", "deployed"][..], "deployed"), (&["delete", "ops"], "")] {
-        let (code, texts) = revising(released(), command);
-        assert_eq!(code, 0);
-        assert_eq!(texts, [own_text, "[bot] ci: green"]);
-    }
     assert_eq!(searching_history(released()), ["disk > 90%", "v1 -> v2"]);
 }
 
@@ -39,13 +34,5 @@ fn release_0_7_breaks_the_scripts_of_0_6() {
     let reactions = watching_reactions(released());
     assert_eq!(emoji_of(&reactions.printed), ["👀", "👀 ✅"]);
     assert_eq!(emoji_of(&reactions.on_socket), ["👀", "👀 ✅"]);
-    for command in [&["edit", "ops", "deployed"][..], &["delete", "ops"]] {
-        let (code, texts) = revising(released(), command);
-        assert_eq!(code, 8);
-        assert_eq!(texts, ["deploying", "[bot] ci: green"]);
-    }
-    let (code, texts) = revising(released(), &["edit", "ops", "[bot] ci: red"]);
-    assert_eq!(code, 0);
-    assert_eq!(texts, ["deploying", "[bot] ci: red"]);
     assert_eq!(searching_history(released()), [""; 0]);
 }

@@ -6,7 +6,7 @@ use std::fs;
 use distchat_tests::{
     Chat, Launch, Machine,
     helpers::{
-        command::{assert_has, attempt, run, run_plain, texts},
+        command::{assert_has, attempt, latest_own_id, run, run_plain, texts},
         devices::link,
         disk::is_on_disk,
         relay::{LocalRelay, remote},
@@ -204,7 +204,7 @@ fn owner_is_kept_out_and_former_members_messages_stay_ordinary() {
     let [ann, bob, eve] = team_on(&Machine::loopback(), ["ann", "bob", "eve"]);
     let room = create_room(eve.launch(), "acme/deal", &["bob"]);
     post(eve.launch(), &room, "her first offer");
-    run(eve.launch(), &["edit", &room, "her best offer"]);
+    run(eve.launch(), &["edit", &room, "--id", &latest_own_id(eve.launch(), &room), "her best offer"]);
     wait_line(bob.launch(), &room, "her best offer");
 
     ann.ask("/team remove acme eve --yes", "team_removed");

@@ -13,6 +13,8 @@ use super::catch_up::CatchUp;
 #[derive(Clone, Debug, PartialEq, Eq, Subcommand)]
 pub(crate) enum LineVerb {
     /// Change the text of your latest message in a room
+    ///
+    /// A script needs --id, and so does a bot's message.
     Edit {
         #[command(flatten)]
         line: Selector,
@@ -22,8 +24,8 @@ pub(crate) enum LineVerb {
     },
     /// Delete your latest message in a room, for everybody
     ///
-    /// The message is no longer shown, but a copy stays on the members' disks, so change any password in it. A bot's
-    /// message needs --id; in a script, those of your webhooks are skipped.
+    /// The message is no longer shown, but a copy stays on the members' disks, so change any password in it. A script
+    /// needs --id, and so does a bot's message.
     Delete(Selector),
     /// Pin the latest message of a room, for everybody
     Pin(Selector),

@@ -124,6 +124,9 @@ async fn post_in(run: &mut Run, room: &Room, mut post: Post, id: Option<&str>) -
     let needs_target = target::unchosen_target(&mut post).is_some();
     if needs_target {
         let line = target::find(room, &post, id, run.policy()).await?;
+        if id.is_none() && post.is_revision() && target::may_be_person(run.policy()) {
+            return run.ask(question_of_latest(post, &line)).await;
+        }
         if let Some(target) = post.target_mut() {
             *target = line.key;
         }
@@ -144,6 +147,16 @@ async fn post_in(run: &mut Run, room: &Room, mut post: Post, id: Option<&str>) -
         run.notice(format!("whoever has not moved on from {name} may still see the old text")).await;
     }
     Ok(())
+}
+
+/// Asks whether an edit or a deletion is meant for this line.
+fn question_of_latest(post: Post, latest: &Line) -> Question {
+    let verb = if matches!(post, Post::Edit { .. }) { "change" } else { "delete" };
+    let prompt = format!("{verb} your message \"{}\"?", excerpt(latest, SHORT_EXCERPT));
+    let unchanged = format!("nothing was changed; a script needs --id, here --id {}", latest.key.id.short());
+    let consent = question::Consent::RequiredInTime { fallback: "nothing is changed" };
+    let question = Question::yes_or_no(prompt, consent).unchanged(unchanged).without_yes_flag();
+    question.answer(verb, Command::ChangeLine { post, id: Some(latest.key.id.to_string()) })
 }
 
 /// Stores a post as the guest or as the user. Returns its key, if it is a line.
