@@ -27,7 +27,7 @@ const MAX_SUBNETS: usize = 16;
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct PublicRooms {
-    /// The user's setting `--guard`: whether strangers are held back outside of homes. `None` while they have not chosen.
+    /// The user's setting `--guard`: whether strangers are held back outside of homes. `None` means that they are.
     #[serde(rename = "holds")]
     pub(crate) is_guard_on: Option<bool>,
     pub(crate) rooms: SortedMap<Topic, PublicRoom>,
@@ -43,15 +43,11 @@ pub(crate) struct PublicRooms {
 pub(crate) struct PublicRoom {
     pub(crate) stage: Stage,
     pub(crate) homes: Vec<NetworkId>,
-    /// The homes that are known to have no gateway. Releases before 0.8 have stored a hidden gateway as none, too.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    without_gateway: Vec<NetworkId>,
     /// The authors who have entered, or whom the user has admitted.
     pub(crate) authors: Vec<AuthorId>,
     /// The networks on which a member was met away from the room's homes. They never become a home by themselves.
     pub(crate) away: Vec<NetworkId>,
-    /// Strangers who have entered because the user had not turned the guard on or off yet. Their network never becomes
-    /// a home by itself.
+    /// Strangers whom a release up to 0.8 has let in with a warning. Their network never becomes a home by itself.
     pub(crate) strangers: Vec<AuthorId>,
     /// The networks on which the user was asked about held peers.
     pub(crate) asked: Vec<NetworkId>,
@@ -72,16 +68,11 @@ pub(crate) enum Stage {
 
 impl PublicRoom {
     pub(crate) fn is_home(&self, network: &NetworkId) -> bool {
-        let only_shares_subnet =
-            network.is_gateway_hidden && self.without_gateway.iter().any(|home| home.matches(network));
-        !only_shares_subnet && self.homes.iter().any(|home| home.matches(network))
+        self.homes.iter().any(|home| home.matches(network))
     }
 
     /// Makes a network a home, or adds its subnets to the home that it is.
     pub(crate) fn add_home(&mut self, network: &NetworkId) {
-        if network.gateway.is_none() && !self.is_home(network) {
-            remember(&mut self.without_gateway, network.clone(), MAX_NETWORKS);
-        }
         self.stage = Stage::Settled;
         match self.homes.iter_mut().find(|home| home.matches(network)) {
             Some(home) if home.subnets.len() < MAX_SUBNETS => home.subnets.extend(network.subnets.iter().cloned()),
@@ -105,10 +96,6 @@ impl PublicRoom {
         if !self.is_away(&network) {
             remember(&mut self.away, network, MAX_NETWORKS);
         }
-    }
-
-    pub(crate) fn add_stranger(&mut self, author: AuthorId) {
-        remember(&mut self.strangers, author, MAX_AUTHORS);
     }
 
     pub(crate) fn was_asked(&self, network: &NetworkId) -> bool {

@@ -15,12 +15,11 @@ use super::{error::RoomError, private::Person, serial::is_default};
 #[non_exhaustive]
 pub enum HomeGuard {
     /// Everybody enters.
-    #[default]
     Off,
-    /// The profile is from a release without home networks, and its user has not chosen yet. Everybody enters, and the user
-    /// is warned of those who would be held back.
+    /// As a setting, the same as `On`. No node reports it.
     Undecided,
     /// Strangers are held back.
+    #[default]
     On,
 }
 
@@ -39,10 +38,11 @@ pub struct NetworkId {
 }
 
 impl NetworkId {
-    /// Whether both are the same network: they have the same gateway or none, and a subnet in common.
+    /// Whether both are the same network: they have the same gateway, a hidden one or none, and a subnet in common.
     pub fn matches(&self, other: &Self) -> bool {
+        let has_same_gateway = self.gateway == other.gateway && self.is_gateway_hidden == other.is_gateway_hidden;
         // Equal ids without any subnet match, too.
-        self == other || (self.gateway == other.gateway && !self.subnets.is_disjoint(&other.subnets))
+        self == other || (has_same_gateway && !self.subnets.is_disjoint(&other.subnets))
     }
 }
 
@@ -92,8 +92,8 @@ pub enum HomeError {
     /// The room is private, or a conversation.
     #[error("{0} needs no trusted networks: only those who were invited can join it, anywhere")]
     NotPublic(RoomName),
-    /// The node was started without [`crate::Builder::home_guard`].
-    #[error("nobody needs approval here: distchat was started with --any-network or --no-mdns")]
+    /// The node was started offline, or with [`HomeGuard::Off`].
+    #[error("nobody needs approval here: distchat was started with --any-network")]
     Off,
     /// No interface is up, or its gateway is not known yet.
     #[error("this computer is on no network, or is still joining one: try again once it is connected")]

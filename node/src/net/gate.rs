@@ -37,7 +37,7 @@ const MAX_ENDORSED: usize = 32 * 1024;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Guard {
     Nobody,
-    /// A public room holds back far peers. If the node keeps rooms to home networks, it holds back all peers.
+    /// A public room holds back far peers. If the node keeps rooms to home networks, it holds back all but local ones.
     Public,
     /// A room that has a successor holds back all peers, because the removed members still know its name.
     Earlier,
@@ -128,6 +128,8 @@ struct GateState {
 #[derive(Debug)]
 struct PeerAccess {
     info: PeerAtGate,
+    /// Whether the peer has come over loopback. Home networks never hold such a peer, so it need not wait for the node.
+    is_local: bool,
     /// Whether the signature of an enter was checked. A peer gets one try.
     is_checked: bool,
     /// The rooms to which the peer has subscribed, open here or not. Gossip limits their number.
@@ -148,6 +150,7 @@ struct Admission {
 impl PeerAccess {
     fn new(peer: PeerId, route: Route) -> Self {
         Self {
+            is_local: route.remote.is_loopback() && !route.is_far,
             info: PeerAtGate { peer, route, author: None, given: None, waits_for: BTreeSet::new() },
             is_checked: false,
             topics: BTreeSet::new(),
@@ -164,7 +167,11 @@ impl GateState {
         let is_guarded = match self.rooms.get(topic) {
             Some(Guard::Team { team, room }) => return !teams.is_inside(*team, *peer) || teams.is_lapsed(*room),
             Some(Guard::Earlier) => true,
-            Some(Guard::Public) => self.has_homes || connected.is_some_and(|access| access.info.route.is_far),
+            Some(Guard::Public) => {
+                let is_far = connected.is_some_and(|access| access.info.route.is_far);
+                let is_local = connected.is_some_and(|access| access.is_local);
+                is_far || (self.has_homes && !is_local)
+            }
             Some(Guard::Nobody) | None => false,
         };
         let is_admitted = || connected.is_some_and(|access| access.admitted.contains_key(topic));
@@ -259,10 +266,13 @@ impl Gate {
     pub(crate) fn entered(&self, peer: &PeerId, topic: Topic, author: AuthorId) {
         let mut state = self.state();
         let is_public = state.is_public(&topic);
-        let Some(PeerAccess { info, admitted, away, .. }) = state.peers.get_mut(peer) else { return };
+        let Some(PeerAccess { info, is_local, admitted, away, .. }) = state.peers.get_mut(peer) else { return };
         // A far peer is on none of this machine's networks, so it cannot make one a home.
         if !is_public || info.route.is_far {
             return;
+        }
+        if *is_local {
+            admitted.entry(topic).or_insert_with(|| Admission { has_entered: false });
         }
         let Some(Admission { has_entered }) = admitted.get_mut(&topic) else { return };
         if !*has_entered {
@@ -443,7 +453,7 @@ impl Gate {
             return;
         };
         if route.is_far {
-            // Without home networks, the peer has been inside public rooms without an admission. Now it needs one.
+            // A local peer, or any without home networks, has been inside public rooms without an admission. Now it needs one.
             for topic in known_to_gossip.iter() {
                 let is_public = rooms.get(topic) == Some(&Guard::Public);
                 if is_public && !admitted.contains_key(topic) {

@@ -66,11 +66,10 @@ impl Builder {
         self
     }
 
-    /// Whether public rooms hold back strangers outside of their home networks: see [`Node::held_peers`]. Off by default.
+    /// Whether public rooms hold back strangers outside of their home networks: see [`Node::held_peers`].
     ///
-    /// With [`HomeGuard::On`] or [`HomeGuard::Undecided`], a new profile has the guard on, and the choice of
-    /// [`Node::set_home_guard`] holds. The two differ for a profile from before the guard existed: `On` turns its guard
-    /// on, while `Undecided` lets strangers in with a warning until the user chooses.
+    /// By default they do, unless the profile has turned that off with [`Node::set_home_guard`]. [`HomeGuard::Off`] lets
+    /// everybody in for this run.
     pub fn home_guard(mut self, guard: HomeGuard) -> Self {
         self.home_guard = guard;
         self
@@ -114,6 +113,22 @@ impl Builder {
     /// The settings that release 0.4 has, too.
     pub fn config(&self) -> &Config {
         &self.config
+    }
+
+    /// What [`Builder::envelopes`] has set. This and the next two are only for the program.
+    #[doc(hidden)]
+    pub fn sends_envelopes(&self) -> bool {
+        !self.no_envelopes
+    }
+
+    #[doc(hidden)]
+    pub fn quota_of_files(&self) -> u64 {
+        self.files.quota
+    }
+
+    #[doc(hidden)]
+    pub fn keeps_all_files(&self) -> bool {
+        self.files.fetch_up_to == u64::MAX
     }
 
     /// Starts the node.

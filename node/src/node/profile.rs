@@ -140,7 +140,6 @@ pub(crate) struct Profile {
     /// `None` in memory.
     dir: Option<PathBuf>,
     warnings: Vec<String>,
-    is_new: bool,
     /// The system releases the lock when the file is closed, even after a crash.
     _lock: Option<File>,
 }
@@ -165,7 +164,7 @@ impl Profile {
         };
         let history_exists = dir.join("history.sqlite3").exists();
         let key = load_key(&dir, history_exists, &mut warnings)?;
-        Ok(Self { name: name.to_owned(), key, dir: Some(dir), warnings, is_new: !history_exists, _lock: Some(lock) })
+        Ok(Self { name: name.to_owned(), key, dir: Some(dir), warnings, _lock: Some(lock) })
     }
 
     /// Creates a profile with a new key. Nothing of it reaches the disk.
@@ -173,17 +172,12 @@ impl Profile {
         check_name(name)?;
         let key = new_seed().and_then(AuthorKey::from_seed).map(Arc::new);
         let key = key.map_err(|error| ProfileError::Key { path: PathBuf::from("-"), error })?;
-        Ok(Self { name: name.to_owned(), key, dir: None, warnings: Vec::new(), is_new: true, _lock: None })
+        Ok(Self { name: name.to_owned(), key, dir: None, warnings: Vec::new(), _lock: None })
     }
 
     /// The profile's name.
     pub(crate) fn name(&self) -> &str {
         &self.name
-    }
-
-    /// Whether the profile had no history when it was opened.
-    pub(crate) fn is_new(&self) -> bool {
-        self.is_new
     }
 
     /// The author's key.

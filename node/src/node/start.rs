@@ -257,13 +257,13 @@ async fn assemble(builder: Builder) -> Result<Node, StartError> {
     let launcher = Arc::new(Launcher::new(&wiring, starts));
     let periods = Arc::new(Periods::new(&wiring, launcher.clone()));
     let opener = Arc::new(Opener::new(&wiring, launcher, periods.clone()));
-    let homes = Arc::new(HomeNetworks::new(&wiring, home_guard));
-    let driver = Arc::new(AccountDriver::new(&wiring, &opener, &periods, &homes));
+    let homes = Arc::new(HomeNetworks::new(&wiring));
+    let driver = Arc::new(AccountDriver::new(&wiring, &opener, &periods));
     let sends_envelopes = !no_envelopes;
-    let private = Private::new(&wiring, &driver, &homes, sends_envelopes);
+    let private = Private::new(&wiring, &driver, sends_envelopes);
     let team_driver = Arc::new(TeamDriver::new(&wiring, greeting_receiver, &driver.upkeep, &private.relays));
     let teams = Teams::new(&wiring, &team_driver, &driver, &private.relays, &periods);
-    let devices = Devices::new(&wiring, device_request_receiver, &driver, &homes, &private, &team_driver);
+    let devices = Devices::new(&wiring, device_request_receiver, &driver, &private, &team_driver);
     let inbox = Inbox::new(&wiring);
     let arrivals = Arc::new(ArrivalReader::new(&wiring));
     let inner = Arc::new(NodeParts {
@@ -372,7 +372,7 @@ fn open(
     };
     let account = AccountFile::load(&profile, conversations, &mut warnings)?;
     let (book, addresses_lost) = AddressBook::load(profile.dir());
-    let (public_rooms, homes_lost) = homes::load(profile.dir(), profile.is_new());
+    let (public_rooms, homes_lost) = homes::load(profile.dir());
     let (state, state_lost) = super::state::load(profile.dir());
     let (catalog, unlisted) = Catalog::load(profile.dir(), file_quota);
     warnings.extend([addresses_lost, homes_lost, state_lost].into_iter().flatten().chain(unlisted));

@@ -19,7 +19,6 @@ use crate::{
     },
     node::{
         account_file::AccountFile,
-        homes::HomeNetworks,
         observer::Observer,
         opening::{Closing, Opener},
         registry::OpenRooms,
@@ -38,24 +37,17 @@ pub(super) struct Poster {
     rooms: OpenRooms,
     resolver: Arc<Resolver>,
     opener: Arc<Opener>,
-    homes: Arc<HomeNetworks>,
     shared: Arc<RoomContext>,
 }
 
 impl Poster {
-    pub(super) fn new(
-        wiring: &Wiring,
-        opener: &Arc<Opener>,
-        resolver: &Arc<Resolver>,
-        homes: &Arc<HomeNetworks>,
-    ) -> Self {
+    pub(super) fn new(wiring: &Wiring, opener: &Arc<Opener>, resolver: &Arc<Resolver>) -> Self {
         Self {
             account: wiring.account.clone(),
             observer: wiring.observer.clone(),
             rooms: wiring.rooms.clone(),
             resolver: resolver.clone(),
             opener: opener.clone(),
-            homes: homes.clone(),
             shared: wiring.shared.clone(),
         }
     }
@@ -168,7 +160,6 @@ impl IntentBatch<'_> {
         let name = room.expose();
         if name.is_public() && !self.poster.rooms.is_open(name) {
             self.opened.push(name.clone());
-            self.poster.homes.enforce_guard(name).await;
         }
         self.poster.resolver.open_room(name).await
     }

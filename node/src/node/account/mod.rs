@@ -20,7 +20,6 @@ use self::intents::Poster;
 pub(super) use self::{contacts::Contacts, effects::Committer, erasing::Eraser, resolver::Resolver, upkeep::Upkeep};
 use super::{
     account_file::AccountFile,
-    homes::HomeNetworks,
     opening::{Opener, Periods},
     services::Services,
     wiring::Wiring,
@@ -52,16 +51,11 @@ pub(super) struct AccountDriver {
 }
 
 impl AccountDriver {
-    pub(super) fn new(
-        wiring: &Wiring,
-        opener: &Arc<Opener>,
-        periods: &Arc<Periods>,
-        homes: &Arc<HomeNetworks>,
-    ) -> Self {
+    pub(super) fn new(wiring: &Wiring, opener: &Arc<Opener>, periods: &Arc<Periods>) -> Self {
         let committer = Arc::new(Committer::new(wiring, opener));
         let contacts = Arc::new(Contacts::new(wiring, &committer));
         let resolver = Arc::new(Resolver::new(wiring, opener, &committer, &contacts));
-        let poster = Poster::new(wiring, opener, &resolver, homes);
+        let poster = Poster::new(wiring, opener, &resolver);
         let upkeep = Arc::new(Upkeep::new(wiring, &committer, poster));
         let eraser = Arc::new(Eraser::new(wiring, opener, periods));
         Self {

@@ -43,8 +43,7 @@ impl Node {
     }
 
     /// Returns the stored public rooms that were not left, open ones first. A new device catches up only with open
-    /// rooms. To make it safe to open the others, they hold back strangers from now on, even if the
-    /// [home guard](Node::home_guard) is undecided.
+    /// rooms.
     ///
     /// # Errors
     /// If the history cannot be read or the node has shut down.

@@ -22,8 +22,8 @@ use tokio::sync::mpsc;
 pub use self::{linking::Linked, offer::LinkOffer};
 use self::{list::DeviceList, meeting::Meeting, offer::Offers, readiness::StartWait, rounds::Decisions};
 use super::{
-    account::AccountDriver, account_file::AccountFile, homes::HomeNetworks, private::Private, services::Services,
-    teams::TeamDriver, wiring::Wiring,
+    account::AccountDriver, account_file::AccountFile, private::Private, services::Services, teams::TeamDriver,
+    wiring::Wiring,
 };
 use crate::{account::sharing, net::devices::DeviceRequest, room::OwnPeers, util::time::now_ms};
 
@@ -43,12 +43,11 @@ impl Devices {
         wiring: &Wiring,
         requests: mpsc::Receiver<DeviceRequest>,
         driver: &AccountDriver,
-        homes: &Arc<HomeNetworks>,
         private: &Private,
         teams: &Arc<TeamDriver>,
     ) -> Self {
         let list = Arc::new(DeviceList::new(wiring));
-        let offers = Arc::new(Offers::new(wiring, &list, homes));
+        let offers = Arc::new(Offers::new(wiring, &list));
         let decisions = Arc::new(Decisions::new(wiring, &driver.committer, &private.conversations));
         let meeting = Arc::new(Meeting::new(wiring, requests, &list, &offers, &decisions));
         let start_wait = Arc::new(StartWait::new(wiring, &decisions, &driver.upkeep, private, teams));

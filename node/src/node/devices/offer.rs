@@ -27,8 +27,7 @@ use crate::{
         devices::{Grant, LinkOutcome, MAX_GRANTED_ROOMS, Response},
     },
     node::{
-        account_file::AccountFile, homes::HomeNetworks, registry::OpenRooms, rooms::stored::StoredRooms,
-        state::UserState, wiring::Wiring,
+        account_file::AccountFile, registry::OpenRooms, rooms::stored::StoredRooms, state::UserState, wiring::Wiring,
     },
     room::Retirements,
     util::time::now_ms,
@@ -127,14 +126,13 @@ pub(super) struct Offers {
     state: Arc<UserState>,
     rooms: OpenRooms,
     stored: Arc<StoredRooms>,
-    homes: Arc<HomeNetworks>,
     network: Network,
     default_nick: Option<String>,
     is_in_memory: bool,
 }
 
 impl Offers {
-    pub(super) fn new(wiring: &Wiring, list: &Arc<DeviceList>, homes: &Arc<HomeNetworks>) -> Self {
+    pub(super) fn new(wiring: &Wiring, list: &Arc<DeviceList>) -> Self {
         Self {
             newest: Mutex::default(),
             list: list.clone(),
@@ -143,7 +141,6 @@ impl Offers {
             state: wiring.state.clone(),
             rooms: wiring.rooms.clone(),
             stored: wiring.stored.clone(),
-            homes: homes.clone(),
             network: wiring.shared.network.clone(),
             default_nick: wiring.shared.default_nick.clone(),
             is_in_memory: wiring.is_in_memory,
@@ -177,7 +174,7 @@ impl Offers {
         Ok(LinkOffer(offer))
     }
 
-    /// Returns the rooms for a new device. Those that are not open hold back strangers from then on.
+    /// Returns the rooms for a new device.
     pub(super) async fn public_rooms(&self) -> Result<GrantedRooms, RoomError> {
         let stored = self.stored.list().await?;
         let mut rooms: Vec<RoomName> = stored.into_iter().map(|room| room.name).filter(RoomName::is_public).collect();
@@ -185,11 +182,6 @@ impl Offers {
         let is_left = |room: &RoomName| account.rooms.is_left(RoomId::of(room).topic());
         rooms.sort_by_cached_key(|room| (is_left(room), !self.rooms.is_open(room)));
         rooms.truncate(MAX_GRANTED_ROOMS);
-        for room in &rooms {
-            if !self.rooms.is_open(room) {
-                self.homes.enforce_guard(room).await;
-            }
-        }
         let (left, joined) = rooms.into_iter().partition(is_left);
         Ok(GrantedRooms { joined, left })
     }

@@ -4,8 +4,7 @@
 //! of the room's homes. Its [`rules`] go by the [homes](crate::account::homes) of the profile, and by a [`survey`] of the interfaces. This guards
 //! against an accident, not against an attacker. Far peers and earlier rooms have an [`admission`] of their own.
 //!
-//! The *guard* is the switch for home networks. On a profile from before it existed, it may be *undecided*: strangers
-//! then enter, and the user is warned.
+//! The *guard* is the profile's switch for home networks. It is on unless the user has turned it off.
 
 mod admission;
 mod commands;
@@ -65,11 +64,7 @@ pub(super) struct HomeNetworks {
 }
 
 impl HomeNetworks {
-    /// `guard` is what the node was started with.
-    pub(super) fn new(wiring: &Wiring, guard: HomeGuard) -> Self {
-        if guard == HomeGuard::On {
-            guard_by_default(&wiring.public_rooms);
-        }
+    pub(super) fn new(wiring: &Wiring) -> Self {
         Self {
             rooms: wiring.public_rooms.clone(),
             stays: std::sync::Mutex::default(),
@@ -87,15 +82,6 @@ impl HomeNetworks {
     pub(super) fn start(self: &Arc<Self>, services: &Services) {
         if self.network.gate().is_some() {
             services.supervise("guard of home networks", self, review::run);
-        }
-    }
-
-    /// Makes a room hold back strangers for the rest of this run, even if the guard is undecided. This is for a room
-    /// that the node opens without the user.
-    pub(super) async fn enforce_guard(&self, room: &RoomName) {
-        let mut review = self.review.lock().await;
-        if let Ok(topic) = public_topic(room) {
-            review.rules.enforced.insert(topic);
         }
     }
 
@@ -163,14 +149,8 @@ impl HomeNetworks {
     }
 
     fn guard(&self) -> HomeGuard {
-        if self.network.home_gate().is_none() {
-            return HomeGuard::Off;
-        }
-        match self.rooms.read().is_guard_on {
-            None => HomeGuard::Undecided,
-            Some(false) => HomeGuard::Off,
-            Some(true) => HomeGuard::On,
-        }
+        let is_on = self.network.home_gate().is_some() && self.rooms.read().is_guard_on != Some(false);
+        if is_on { HomeGuard::On } else { HomeGuard::Off }
     }
 
     fn set_guard(&self, on: bool) -> Result<(), HomeError> {
@@ -296,24 +276,9 @@ impl HomeNetworks {
 }
 
 /// Reads `homes.cbor`. Returns a warning if it is lost. Blocks.
-pub(super) fn load(directory: Option<&Path>, is_new: bool) -> (Saved<PublicRooms>, Option<String>) {
+pub(super) fn load(directory: Option<&Path>) -> (Saved<PublicRooms>, Option<String>) {
     let lost = "each public room will trust the network on which it next meets a member";
-    let (rooms, warning) = Saved::load(directory, "homes.cbor", lost);
-    let is_lost = warning.is_some();
-    if is_new || is_lost {
-        guard_by_default(&rooms);
-    }
-    (rooms, warning)
-}
-
-fn guard_by_default(rooms: &Saved<PublicRooms>) {
-    rooms.edit(|rooms| {
-        let is_undecided = rooms.is_guard_on.is_none();
-        if is_undecided {
-            rooms.is_guard_on = Some(true);
-        }
-        is_undecided
-    });
+    Saved::load(directory, "homes.cbor", lost)
 }
 
 fn public_topic(room: &RoomName) -> Result<Topic, HomeError> {

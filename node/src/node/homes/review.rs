@@ -6,7 +6,7 @@
 //! A *candidate* is a peer that waits at the gate. An *arrival* is a peer that has entered a room, or an import into
 //! it: either may give the room its first home. A *survey* lists the networks that this host is on.
 //!
-//! The *guard* is the user's setting `--guard`. It is *undecided* while they have chosen neither `on` nor `off`.
+//! The *guard* is the user's setting `--guard`.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -15,7 +15,7 @@ use std::{
 };
 
 use distchat_crdt::{AuthorId, Topic};
-use libp2p::PeerId;
+use libp2p::{PeerId, multiaddr::Protocol};
 
 use super::{
     HomeNetworks, admission,
@@ -27,7 +27,7 @@ use crate::{
     model::{
         error::RoomError,
         home::{HomeGuard, NetworkId},
-        update::{EventHub, Update},
+        update::Update,
     },
     net::{ArrivalRoute, Gate, PeerAtGate},
     room::Slot,
@@ -58,8 +58,6 @@ pub(super) struct Review {
     pub(super) held: BTreeMap<(Topic, PeerId), Held>,
     /// The rooms and networks for which held peers were reported in this run.
     reported: BTreeSet<(Topic, NetworkId)>,
-    /// The rooms and networks for which the user was warned that strangers enter.
-    warned: BTreeSet<(Topic, NetworkId)>,
 }
 
 /// Where a peer was found when its connection was made.
@@ -181,7 +179,9 @@ impl Review {
             .iter()
             .any(|candidate| !candidate.waits_for.is_empty() && self.survey.is_older_than(candidate.route.since));
         let has_import = arrivals.iter().any(|arrival| matches!(arrival, ArrivalRoute::Import(_)));
-        let is_stale = self.listeners != listeners || has_newer_candidate || has_import;
+        // A node that stays on this host looks at no network until it has to.
+        let has_moved = self.listeners != listeners && !listeners.iter().all(is_loopback);
+        let is_stale = has_moved || has_newer_candidate || has_import;
         self.unplaced.extend(arrivals);
         self.listeners = listeners;
         if is_stale {
@@ -222,7 +222,7 @@ impl Review {
                 };
                 match verdict {
                     GateDecision::Wait => is_unresolved |= place == PeerLocation::Unresolved,
-                    GateDecision::Hold(author) if self.rules.is_enforced(homes, &topic) => {
+                    GateDecision::Hold(author) => {
                         let since = match self.held.get(&(topic, peer)) {
                             Some(held) => held.since,
                             None => Instant::now(),
@@ -231,21 +231,10 @@ impl Review {
                         let held = Held { slot: Arc::downgrade(slot), author, address, place: place.clone(), since };
                         all_held.insert((topic, peer), held);
                     }
-                    // With the guard off, the rules admit everybody. So it is undecided: the stranger enters, with a warning.
-                    GateDecision::Hold(author) => {
-                        homes.edit_room(topic, |entry| entry.add_stranger(author));
-                        self.warn_unguarded(&homes.events, slot, &place);
-                        // Unlike a member below, a stranger is not kept from making this network a home.
-                        let is_away = false;
-                        homes.network.admit(peer, topic, is_away).await;
-                    }
                     GateDecision::Admit => {
                         // A peer that is told that this node is away from home does not make this network a home.
                         let is_away = matches!(&place, PeerLocation::On(network) if homes.is_away(topic, network));
                         let is_guarded = homes.guard() != HomeGuard::Off;
-                        if is_guarded {
-                            self.warn_of_subnet_home(homes, slot, &place);
-                        }
                         homes.network.admit(peer, topic, is_away && is_guarded).await;
                     }
                 }
@@ -290,37 +279,13 @@ impl Review {
         self.locations.insert(candidate.peer, KnownLocation { connected, place: place.clone(), doubted: None });
         place
     }
+}
 
-    /// Warns if a home that an earlier release has stored is recognised by its subnet alone.
-    fn warn_of_subnet_home(&mut self, homes: &HomeNetworks, slot: &Slot, place: &PeerLocation) {
-        let topic = slot.id.topic();
-        let PeerLocation::On(network) = place else { return };
-        let goes_by_subnet = network.is_gateway_hidden && homes.room(&topic).is_home(network);
-        if !goes_by_subnet {
-            return;
-        }
-        let is_first = self.warned.insert((topic, network.clone()));
-        if is_first {
-            let room = &slot.name;
-            let message = format!(
-                "{room} trusts every network with the addresses {network}, because this computer cannot identify the router; \
-                 `distchat here {room} --drop` ends that"
-            );
-            homes.events.warn("new-network", message);
-        }
-    }
-
-    fn warn_unguarded(&mut self, events: &EventHub, slot: &Slot, place: &PeerLocation) {
-        let Some(network) = place.network() else { return };
-        let is_first = self.warned.insert((slot.id.topic(), network.clone()));
-        if is_first {
-            let message = format!(
-                "a stranger now shares the whole history of {}, on {network}, which is not a trusted network; \
-                 `distchat here --guard on` makes new people wait for your approval there",
-                slot.name
-            );
-            events.warn("new-network", message);
-        }
+fn is_loopback(address: &libp2p::Multiaddr) -> bool {
+    match address.iter().next() {
+        Some(Protocol::Ip4(ip)) => ip.is_loopback(),
+        Some(Protocol::Ip6(ip)) => ip.is_loopback(),
+        _ => false,
     }
 }
 

@@ -2,7 +2,7 @@
 //!
 //! A *home* is a network on which the room admits strangers. A peer is *beyond the router* if this node has dialled it
 //! on another subnet. A room's stage goes from `Alone` over `Shared` to `Settled`, after which only the user adds
-//! homes. The *guard* is the user's setting `--guard`, which is *undecided* until they choose.
+//! homes. The *guard* is the user's setting `--guard`.
 
 use std::{
     collections::BTreeSet,
@@ -50,22 +50,14 @@ enum PossibleHomes {
 pub(super) struct Rules {
     /// When a peer beyond the router became the first to enter a room. Those on the LAN may merely have been slower.
     first_beyond: SortedMap<Topic, Instant>,
-    /// The rooms that hold back strangers even if the guard is undecided, because the node has opened them without the
-    /// user. The user may have left them with an earlier release, which did not note that.
-    pub(super) enforced: BTreeSet<Topic>,
 }
 
 impl Rules {
-    /// Whether strangers are held back from a room, and not only warned of.
-    pub(super) fn is_enforced(&self, homes: &HomeNetworks, topic: &Topic) -> bool {
-        homes.guard() == HomeGuard::On || self.enforced.contains(topic)
-    }
-
     /// Whether a room holds back strangers on all of these networks. One without a home may be about to get its first.
     pub(super) fn is_closed_on(&self, homes: &HomeNetworks, topic: Topic, networks: &BTreeSet<NetworkId>) -> bool {
         let is_settled = homes.room(&topic).stage == Stage::Settled && !self.awaits_lan(&topic);
         let is_away = !networks.is_empty() && !networks.iter().any(|network| homes.is_home(topic, network));
-        self.is_enforced(homes, &topic) && is_settled && is_away
+        homes.guard() == HomeGuard::On && is_settled && is_away
     }
 
     /// Whether the room's first peer has just come from beyond the router, so that peers on the LAN still count as

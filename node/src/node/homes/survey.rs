@@ -392,15 +392,12 @@ mod tests {
     }
 
     #[test]
-    fn hidden_gateway_matches_only_the_homes_of_earlier_releases() {
+    fn hidden_gateway_matches_no_home_that_is_stored_by_its_subnet() {
         let without_gateway = network(None, "10.0.0.0/24");
         let hidden = NetworkId { is_gateway_hidden: true, ..without_gateway.clone() };
-        let mut stored_now = crate::account::homes::PublicRoom::default();
-        stored_now.add_home(&without_gateway);
-        assert!(stored_now.is_home(&without_gateway) && !stored_now.is_home(&hidden));
-        let mut stored_before = crate::account::homes::PublicRoom::default();
-        stored_before.homes.push(without_gateway);
-        assert!(stored_before.is_home(&hidden));
+        let mut room = crate::account::homes::PublicRoom::default();
+        room.add_home(&without_gateway);
+        assert!(room.is_home(&without_gateway) && !room.is_home(&hidden));
     }
 
     #[test]

@@ -23,7 +23,6 @@ use self::{
 };
 use super::{
     account::{AccountDriver, SHUTDOWN_STEP_WAIT},
-    homes::HomeNetworks,
     services::Services,
     wiring::Wiring,
 };
@@ -37,15 +36,10 @@ pub(super) struct Private {
 }
 
 impl Private {
-    pub(super) fn new(
-        wiring: &Wiring,
-        driver: &AccountDriver,
-        homes: &Arc<HomeNetworks>,
-        sends_envelopes: bool,
-    ) -> Self {
+    pub(super) fn new(wiring: &Wiring, driver: &AccountDriver, sends_envelopes: bool) -> Self {
         let conversations = Arc::new(Conversations::new(wiring, driver));
         let reception = Arc::new(Reception::new(wiring, &conversations));
-        let courier = Arc::new(Courier::new(wiring, driver, &conversations, homes, sends_envelopes));
+        let courier = Arc::new(Courier::new(wiring, driver, &conversations, sends_envelopes));
         let relays = Arc::new(Relays::new(wiring, &courier, &driver.upkeep, &conversations, sends_envelopes));
         Self { conversations, relays, reception, courier }
     }

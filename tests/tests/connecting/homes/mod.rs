@@ -2,6 +2,7 @@
 
 mod routes;
 
+use distchat_node::{Node, Update};
 use distchat_tests::{
     Browser, Chat, Key, Lan, Launch, PATIENCE, Terminal,
     converge::{converged, reported},
@@ -387,57 +388,89 @@ fn import_makes_the_network_of_that_moment_a_home() {
 
 #[test]
 #[ignore = "slow"]
-fn any_network_and_older_profiles_merge_until_their_user_chooses() {
+fn upgraded_profile_holds_strangers_unless_told_otherwise() {
     let Some(sites) = Sites::new(Ip::V4) else { return };
     let (mut ann, mut bob) = sites.office();
     for chat in [&mut ann, &mut bob] {
         chat.stop();
-        // The releases wrote no such file.
+        // The first releases wrote no such file.
         std::fs::remove_file(chat.launch().profile_dir().join("homes.cbor")).unwrap();
         chat.restart();
     }
     talk(&ann, &bob, "upgraded");
-    ask_until(&ann, "/here list", "homes", |list| list["guard"] == "undecided" && list["homes"] == list["here"]);
-    bob.stop();
-    let mut eve = sites.stranger();
-    sites.go(LAPTOP, CAFE);
-    assert_eq!(wait_event(&ann, "error")["code"], "new-network");
-    eve.wait_text("office secret?");
-    eve.stop();
+    ask_until(&ann, "/here list", "homes", |list| list["guard"] == "on" && list["homes"] == list["here"]);
     ann.stop();
+    bob.stop();
 
-    // A service does not ask, and knows from the messages that the room has been shared.
+    // The messages show that the room has been shared.
     std::fs::remove_file(bob.launch().profile_dir().join("homes.cbor")).unwrap();
     sites.go(COLLEAGUE, CAFE);
-    bob.restart_as(|launch| launch.env("DISTCHAT_HOME_NETWORKS", "true"));
-    let mallory = sites.launch(STRANGER, "mallory").start();
-    wait_held(&bob, &mallory);
+    let eve = sites.stranger();
+    bob.restart();
+    wait_held(&bob, &eve);
+    assert_apart(&bob, &eve);
     bob.stop();
-    bob.restart_as(|launch| launch.options(["--any-network"]));
-    mallory.wait_text("office secret?");
+    bob.restart_as(|launch| launch.options(["--any-network", "--home-networks"]));
+    eve.wait_text("office secret?");
 }
 
 #[test]
 #[ignore = "slow"]
-fn older_profile_that_starts_in_a_cafe_warns_and_gets_no_home_there() {
+fn no_mdns_holds_a_stranger_who_dials_in() {
     let Some(sites) = Sites::new(Ip::V4) else { return };
-    let (mut ann, mut eve) = sites.cafe();
-    std::fs::remove_file(ann.launch().profile_dir().join("homes.cbor")).unwrap();
-    // The room is opened only for an envelope.
-    let sent = ann.launch().clone().without_rooms().options(["send", "dm/bob", "hello", "--linger", "6"]).run(b"");
-    assert_eq!(sent.code, Some(0), "{sent:?}");
-    assert!(sent.stdout.concat().contains("undelivered"), "{sent:?}");
-    assert_eq!(texts(&eve.history()), ["cafe chatter"]);
+    let laptop = format!("192.168.1.{LAPTOP}");
+    let mut ann = sites.launch(LAPTOP, "ann").options(["--no-mdns"]).start();
+    // A second profile on the same computer does not use up the room's first peer.
+    let second = sites.launch(LAPTOP, "second").options(["--no-mdns"]).start();
+    talk(&ann, &second, "on one computer");
+    drop(second);
+    let bob = sites.launch(COLLEAGUE, "bob").options(["--no-mdns", "--connect", &laptop]).start();
+    talk(&ann, &bob, "office secret");
+    ask_until(&ann, "/here list", "homes", |list| list["homes"] == list["here"]);
+    ann.stop();
 
+    sites.go(LAPTOP, CAFE);
     ann.restart();
-    assert_eq!(wait_event(&ann, "error")["code"], "new-network");
-    ann.wait_text("cafe chatter");
-    ann.ask("/here guard on", "guard");
-    eve.stop();
-    eve.restart();
-    talk(&ann, &eve, "known by now");
-    eve.stop();
-    wait_held(&ann, &sites.launch(CAFE, "mallory").start());
+    let eve = sites.launch(STRANGER, "eve").options(["--connect", &laptop]).start();
+    wait_held(&ann, &eve);
+    assert_apart(&ann, &eve);
+}
+
+#[test]
+#[ignore = "slow"]
+fn library_holds_strangers_by_default() {
+    let Some(sites) = Sites::new(Ip::V4) else { return };
+    let (ann, eve) = sites.cafe();
+    let profile = ann.launch().profile_dir();
+    let run_dir = sites.lan.host(LAPTOP).directory().join("library-run");
+    let program = async || {
+        let builder = Node::builder().data_dir(profile.parent().unwrap()).profile("ann").run_dir(&run_dir);
+        let node = builder.start().await.unwrap();
+        let _room = node.open_room(&"general".parse().unwrap()).await.unwrap();
+        let mut updates = node.subscribe();
+        while !matches!(updates.next().await, Some(Update::Held(_))) {}
+        node.shutdown().await;
+    };
+    sites.lan.on(LAPTOP, || {
+        let runtime = tokio::runtime::Runtime::new().unwrap();
+        runtime.block_on(async { tokio::time::timeout(PATIENCE, program()).await.expect("the stranger is held") });
+    });
+    assert_eq!(texts(&eve.history()), ["cafe chatter"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn public_daemon_admits_everybody_who_dials_it() {
+    let Some(lan) = skip::lan_or_skip(4) else { return };
+    behind(&lan, 3, 2);
+    let _daemon = lan.host(3).chat("server").room("garden").options(["daemon", "--no-mdns"]).start();
+    let visit = |host: usize, name: &str| {
+        lan.ip(host, &format!("route add 10.78.0.0/24 via {}", lan.address(2)));
+        lan.host(host).chat(name).room("garden").options(["--no-mdns", "--connect", "10.78.0.4"]).start()
+    };
+    let ann = visit(0, "ann");
+    let bob = visit(1, "bob");
+    talk(&ann, &bob, "through the daemon");
 }
 
 #[test]
@@ -493,15 +526,7 @@ fn person_who_is_admitted_in_advance_still_gives_a_room_its_home() {
 fn chat_asks_once_and_keeps_a_mark() {
     let Some(sites) = Sites::new(Ip::V4) else { return };
     let (ann, eve) = sites.cafe();
-    std::fs::remove_file(ann.launch().profile_dir().join("homes.cbor")).unwrap();
-    sites.lan.cut(STRANGER);
     let mut screen = Terminal::start(ann.launch().clone(), SIZE);
-    screen.wait_text("ask me outside of trusted networks");
-    screen.key(Key::Down);
-    screen.key(Key::Enter);
-    wait_gone(&screen, "public rooms are open on");
-
-    sites.lan.join(STRANGER);
     screen.wait_text("Somebody new is in a room called general");
     screen.key(Key::Enter);
     wait_gone(&screen, "Somebody new");

@@ -1,14 +1,11 @@
 //! Alerts: what stays on the screen until the user decides about it. These are held peers, moves of a private room, proposed
-//! relays, a device that asks for the key, clones, retired keys, former colleagues, twins, being offline, and the question
-//! whether an older profile wants home networks.
+//! relays, a device that asks for the key, clones, retired keys, former colleagues, twins, and being offline.
 //!
 //! A *held* peer waits for the user's approval to join a public room. A *clone* is a copy of the profile that was not linked.
 
 use std::collections::BTreeMap;
 
-use distchat_node::{
-    AuthorId, Contact, Device, DeviceKind, HeldPeer, HomeGuard, Homes, LinkState, Move, RelayProposal, RoomName,
-};
+use distchat_node::{AuthorId, Contact, Device, DeviceKind, HeldPeer, Homes, LinkState, Move, RelayProposal, RoomName};
 
 use super::{Answer, Question, former, new_key, old_key, private_room};
 use crate::base::hints::Hints;
@@ -142,9 +139,6 @@ pub async fn all(node: &Client, current: Option<&RoomName>) -> Vec<Alert> {
     alerts.extend(via::open_proposals(node).await.iter().map(proposed_relay));
     if node.is_offline() {
         alerts.push(offline());
-    }
-    if node.home_guard().await == Ok(HomeGuard::Undecided) {
-        alerts.push(guard_choice());
     }
     if let Ok(Some(LinkState::Asking { name, host })) = node.link_state().await {
         alerts.push(link(&name, &host));
@@ -426,28 +420,6 @@ fn kept_out(room: &RoomName, text: String) -> Alert {
         hint: "ask them",
         answers: Vec::new(),
         is_new: false,
-        moved: None,
-    }
-}
-
-/// Asks the user of a profile that has not yet turned the check for home networks on or off.
-fn guard_choice() -> Alert {
-    let text = "A public room such as general is the same room on every network. If you open it in a cafe, a stranger there \
-         gets its whole history, and their messages reach your colleagues.\nEach room can instead trust only the \
-         network on which you use it with others. Elsewhere, new people need your approval.";
-    let guard = |label: &str, is_on: bool| Answer::to_alert(label, Command::Home(HomeAction::Guard(is_on)));
-    let answers = vec![
-        guard("ask me outside of trusted networks", true).typed_as("/here guard on"),
-        guard("let anybody in, on any network", false).typed_as("/here guard off"),
-    ];
-    Alert {
-        title: HOME,
-        room: None,
-        summary: "your public rooms are open on every network".to_owned(),
-        text: text.to_owned(),
-        hint: "/here guard on or off",
-        answers,
-        is_new: true,
         moved: None,
     }
 }

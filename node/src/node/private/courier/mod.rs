@@ -14,9 +14,7 @@ use self::outgoing::{Outbox, Unreachable};
 use super::Conversations;
 use crate::{
     model::private::PrivateError,
-    node::{
-        account::AccountDriver, account_file::AccountFile, homes::HomeNetworks, services::Services, wiring::Wiring,
-    },
+    node::{account::AccountDriver, account_file::AccountFile, services::Services, wiring::Wiring},
     store::Store,
 };
 
@@ -37,11 +35,10 @@ impl Courier {
         wiring: &Wiring,
         driver: &AccountDriver,
         conversations: &Arc<Conversations>,
-        homes: &Arc<HomeNetworks>,
         sends_envelopes: bool,
     ) -> Self {
         Self {
-            outbox: Outbox::new(wiring, driver, homes, sends_envelopes),
+            outbox: Outbox::new(wiring, driver, sends_envelopes),
             account: wiring.account.clone(),
             conversations: conversations.clone(),
             store: wiring.shared.store.clone(),

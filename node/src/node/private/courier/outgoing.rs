@@ -32,7 +32,6 @@ use crate::{
     node::{
         account::{AccountDriver, Contacts, Resolver},
         account_file::AccountFile,
-        homes::HomeNetworks,
         observer::Observer,
         registry::OpenRooms,
         wiring::Wiring,
@@ -72,7 +71,6 @@ pub(super) struct Outbox {
     resolver: Arc<Resolver>,
     observer: Arc<Observer>,
     rooms: OpenRooms,
-    homes: Arc<HomeNetworks>,
     store: Store,
     pins: Arc<Pins>,
     retirements: Arc<Retirements>,
@@ -108,12 +106,7 @@ struct Sealed {
 }
 
 impl Outbox {
-    pub(super) fn new(
-        wiring: &Wiring,
-        driver: &AccountDriver,
-        homes: &Arc<HomeNetworks>,
-        sends_envelopes: bool,
-    ) -> Self {
+    pub(super) fn new(wiring: &Wiring, driver: &AccountDriver, sends_envelopes: bool) -> Self {
         Self {
             turn: Mutex::default(),
             sends_envelopes,
@@ -123,7 +116,6 @@ impl Outbox {
             resolver: driver.resolver.clone(),
             observer: wiring.observer.clone(),
             rooms: wiring.rooms.clone(),
-            homes: homes.clone(),
             store: wiring.shared.store.clone(),
             pins: wiring.shared.pins.clone(),
             retirements: wiring.shared.retirements.clone(),
@@ -299,7 +291,6 @@ impl Outbox {
             |name: &&RoomName| !self.rooms.is_open(name) && !account.rooms.is_left(RoomId::of(name).topic());
         let stored = relayed.iter().chain(&others).find(may_be_opened);
         if let Some(stored) = stored {
-            self.homes.enforce_guard(stored).await;
             let room = self.resolver.open_room(stored).await?;
             if takes_messages(&room) {
                 carriers.push(room);

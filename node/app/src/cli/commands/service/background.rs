@@ -44,15 +44,12 @@ fn log_in(service: &Service, args: &Args) -> Result<(), Failure> {
 
 fn serve(service: &Service, given: Vec<String>) -> Result<(), Failure> {
     let installed = service.installed_options()?;
-    let starts_at_login = installed.is_some();
     let options = kept::merge(installed.unwrap_or_default(), given);
     let line = service.arguments(&["distchat", "web", "--no-open", "--memory=false", "--json=false"], &options);
     let loaded = settings::load(line.into_iter().map(OsString::from), &|name| std::env::var_os(name), settings::read);
     let mut args = loaded.map_err(|(EarlyExit::Asked(why) | EarlyExit::Wrong(why))| Failure::usage(why))?.args;
     // The returned notice is ignored: it only concerns a data directory with `~`, and this one is absolute.
     tilde::expand_all(&mut args);
-    // At login nobody can be asked whether strangers need approval, so the default is that they do.
-    args.home_networks |= starts_at_login;
     if let Some(Verb::Web(web)) = &mut args.verb {
         web.is_background = true;
     }
