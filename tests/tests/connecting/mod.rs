@@ -29,11 +29,13 @@ mod reflector;
 mod routed;
 mod slow_link;
 #[cfg(target_os = "linux")]
+mod start_options;
+#[cfg(target_os = "linux")]
 mod vpn;
 mod wrong_clocks;
 
 #[cfg(not(target_os = "linux"))]
-skipped!("skipped: needs the network namespaces of Linux": firewall, homes, isolation, reflector, vpn);
+skipped!("skipped: needs the network namespaces of Linux": firewall, homes, isolation, reflector, start_options, vpn);
 
 #[cfg(not(unix))]
 skipped!("skipped: needs the signals, terminals or sockets of Unix": addresses, clocks, doctor, faults, identity, network_changes, routed);

@@ -12,6 +12,7 @@ use clap::error::ErrorKind;
 use clap::parser::ValueSource;
 use clap::{ArgAction, ArgMatches, CommandFactory, FromArgMatches, Parser};
 use distchat_client::base::address;
+use distchat_client::base::start_options::StartOptions;
 use distchat_client::base::units::{seconds, size};
 use distchat_client::execute::session;
 use distchat_client::execute::slash::room_name;
@@ -107,9 +108,8 @@ pub(crate) struct Args {
     #[arg(long)]
     pub(crate) any_network: bool,
 
-    /// Make strangers outside trusted networks wait for your approval, even in an older profile that has not turned
-    /// this on
-    #[arg(long)]
+    /// Has no effect: trusted networks are on by default
+    #[arg(long, hide = true)]
     pub(crate) home_networks: bool,
 
     /// Print one JSON object per line on stdout
@@ -355,6 +355,16 @@ impl Args {
         Ok(())
     }
 
+    /// Returns the options that a running node must satisfy.
+    pub(super) fn start_options(&self) -> StartOptions {
+        StartOptions { any_network: self.any_network, ..StartOptions::of(&super::builder(self)) }
+    }
+
+    /// Returns the names of the options from flags and the environment.
+    pub(super) fn given_names(&self) -> Vec<&str> {
+        self.flags_and_variables.iter().map(|(key, _)| key.as_str()).collect()
+    }
+
     /// Returns how this program notifies in the background. A chat shows desktop notifications itself.
     pub(super) fn notifications(&self) -> notify::NotifyOptions {
         let is_chat = self.verb.is_none();
@@ -369,27 +379,11 @@ impl Args {
 
     /// Returns the options of a chat on this node.
     pub(super) fn session(&self, node: &Client) -> session::SessionOptions {
-        // These have no effect on a node that another process has started.
-        let start_options = [
-            ("--listen", !self.listen.is_empty()),
-            ("--no-mdns", self.no_mdns),
-            ("--any-network", self.any_network),
-            ("--no-envelopes", self.no_envelopes),
-            ("--keep-files", self.keep_files),
-        ];
-        let ignored_options: Vec<&str> =
-            start_options.iter().filter(|(_, is_given)| *is_given).map(|(option, _)| *option).collect();
-        let ignored_note = if ignored_options.is_empty() {
-            String::new()
-        } else {
-            format!(", which ignores {}", ignored_options.join(" and "))
-        };
         let nick = if self.nick_is_for_this_run { self.nick.as_deref() } else { None };
         // The suggested profile must not be the one in use.
         let example_name = if self.name == "bob" { "ana" } else { "bob" };
-        let second_window = format!(
-            "this is a second window of the same person{ignored_note}; `--name {example_name}` starts a second person"
-        );
+        let second_window =
+            format!("this is a second window of the same person; `--name {example_name}` starts a second person");
         session::SessionOptions {
             rooms: self.rooms.clone(),
             rooms_are_given: self.rooms_are_given,
@@ -398,9 +392,7 @@ impl Args {
             linger_is_given: self.linger_is_given,
             requests: self.requests,
             download_dir: self.download_dir.clone(),
-            attached: node
-                .attached_to()
-                .map(|process| format!("using the running distchat (process {process}){ignored_note}")),
+            attached: node.attached_to().map(|process| format!("using the running distchat (process {process})")),
             second_window: node.is_attached_to_chat().then_some(second_window),
         }
     }

@@ -14,6 +14,7 @@ pub mod names;
 pub mod notice;
 pub mod plural;
 pub mod room_kind;
+pub mod start_options;
 pub mod stdio;
 pub mod system;
 pub mod units;

@@ -24,6 +24,7 @@ use super::remote::{Greeted, PendingRequest, Remote};
 use super::room::Room;
 use super::server::RpcServer;
 use super::wire::{FrontEnd, LEVEL_0_5, NodeSummary, RpcRequest};
+use crate::base::start_options::StartOptions;
 
 /// How long another process's node may take, at shutdown, to take up the last requests.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
@@ -45,6 +46,8 @@ struct ClientState {
     server: Mutex<Option<RpcServer>>,
     /// The task that maintains the connection to another process's node.
     connection_task: Mutex<Option<JoinHandle<()>>>,
+    /// Why that task has found no further node.
+    loss: Mutex<Option<Problem>>,
     /// An early subscription, which the next reader gets in place of a new one: see [`Client::keep_events`].
     kept_events: Mutex<Option<Events>>,
     /// A subscription that [`Client::follow`] reserves for [`Client::events_from_start`]. A node sends its earliest
@@ -66,8 +69,8 @@ impl Client {
     /// Uses the profile's node if it is running, otherwise starts it and lets other programs use it.
     pub async fn open(config: impl Into<Builder>, front_end: FrontEnd) -> Result<Self, OpenError> {
         let config = config.into();
-        Ok(match holder::attach_or_start(&config).await? {
-            FoundNode::Here(node) => Self::host(node, front_end, HostRole::Permanent),
+        Ok(match holder::attach_or_start(&config, &config).await? {
+            FoundNode::Here(node) => Self::host(node, &config, front_end, HostRole::Permanent),
             FoundNode::There(greeted) => Self::attached(*greeted, None, config, front_end),
         })
     }
@@ -78,8 +81,9 @@ impl Client {
         let mut server = None;
         // After starting the node, the next round attaches to it through its socket.
         let greeted = loop {
-            let host = match holder::attach_or_start(&config).await? {
-                FoundNode::Here(node) => Self::host(node, front_end, HostRole::StandIn),
+            let role = HostRole::StandIn { own: StartOptions::if_online(&config) };
+            let host = match holder::attach_or_start(&config, &config).await? {
+                FoundNode::Here(node) => Self::host(node, &config, front_end, role),
                 FoundNode::There(greeted) => break greeted,
             };
             server = lock(&host.0.server).take();
@@ -95,13 +99,15 @@ impl Client {
 
     /// Starts the node in this process and lets other programs use it. Never uses another process's node.
     pub async fn start(config: impl Into<Builder>, front_end: FrontEnd) -> Result<Self, OpenError> {
-        Ok(Self::host(holder::start(config.into()).await?, front_end, HostRole::Permanent))
+        let (node, config) = holder::start(config.into()).await?;
+        Ok(Self::host(node, &config, front_end, HostRole::Permanent))
     }
 
-    fn host(node: Node, front_end: FrontEnd, role: HostRole) -> Self {
+    fn host(node: Node, config: &Builder, front_end: FrontEnd, role: HostRole) -> Self {
         let mut warnings = Vec::new();
         let shared = Arc::default();
-        let server = RpcServer::start(&node, &shared, front_end, role).unwrap_or_else(|error| {
+        let options = StartOptions::if_online(config);
+        let server = RpcServer::start(&node, &shared, front_end, role, options).unwrap_or_else(|error| {
             warnings.push(format!("other programs cannot connect to this distchat: {error}"));
             None
         });
@@ -114,6 +120,7 @@ impl Client {
             location: watch::Sender::new(NodeLocation::Here(Arc::new(ClientSession::new(node, shared)))),
             server: Mutex::new(server),
             connection_task: Mutex::new(None),
+            loss: Mutex::new(None),
             kept_events: Mutex::new(None),
             first_events: Mutex::new(None),
         }))
@@ -124,6 +131,7 @@ impl Client {
         let is_own_node = server.is_some();
         let (remote, mut attached) = greeted.attach(is_own_node);
         attached.addresses.clone_from(&config.config().connect);
+        attached.own_options = StartOptions::if_online(&config);
         let hello = Arc::clone(&remote.hello);
         let client = Self(Arc::new(ClientState {
             author: hello.author,
@@ -134,6 +142,7 @@ impl Client {
             location: watch::Sender::new(NodeLocation::There(remote)),
             server: Mutex::new(server),
             connection_task: Mutex::new(None),
+            loss: Mutex::new(None),
             kept_events: Mutex::new(None),
             first_events: Mutex::new(None),
         }));
@@ -141,11 +150,26 @@ impl Client {
         let connection_task = tokio::spawn(async move {
             let keep_server = |server| *lock(&inner.server) = Some(server);
             if let Err(problem) = holder::keep(attached, config, front_end, keep_server).await {
+                *lock(&inner.loss) = Some(problem.clone());
                 inner.location.send_replace(NodeLocation::Nowhere(problem.message.into()));
             }
         });
         *lock(&client.0.connection_task) = Some(connection_task);
         client
+    }
+
+    /// Fails if another process runs the node, and does not satisfy these options. `given` has the names of those that were
+    /// given for this run.
+    pub fn check_options(&self, wanted: &StartOptions, given: &[&str]) -> Result<(), Problem> {
+        match self.remote() {
+            Some(remote) if self.is_attached() => remote.hello.check(wanted, given),
+            _ => Ok(()),
+        }
+    }
+
+    /// Returns why there is no node any more, if one has ended and none could be used in its place.
+    pub fn loss(&self) -> Option<Problem> {
+        lock(&self.0.loss).clone()
     }
 
     /// Returns the process that ran the node when this client began, if it is another one.

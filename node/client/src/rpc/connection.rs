@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use distchat_node::{Event, Node, Update};
+use distchat_node::{Event, HomeGuard, Node, Update};
 use futures::{FutureExt, SinkExt, StreamExt};
 use serde::Deserialize;
 use serde_json::Value;
@@ -27,6 +27,7 @@ use super::requests::{self, Answered, RunningRequests};
 use super::socket::Stream;
 use super::unaccepted;
 use super::wire::{FromNode, FrontEnd, GIVE_WAY, Hello, LEVEL, MAX_ANSWER, MAX_REQUEST, NodeSummary, Partial, VERSION};
+use crate::base::start_options::StartOptions;
 
 /// How many unanswered requests a program may have.
 const MAX_IN_FLIGHT: usize = 256;
@@ -46,12 +47,12 @@ const MAX_BATCHED_ANSWER_BYTES: usize = 4096;
 const WRITE_BUFFER: usize = 64 * 1024;
 
 /// For how long a program keeps the node that it has started: see [`super::holder`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum HostRole {
     /// Until the program ends.
     Permanent,
-    /// Only until a daemon asks for the node.
-    StandIn,
+    /// Only until a daemon asks for the node. The daemon keeps the restrictions among the program's `own` options.
+    StandIn { own: Option<StartOptions> },
 }
 
 /// The node, and what kind of program runs it.
@@ -64,11 +65,18 @@ pub(super) struct RpcHost {
     /// The connections and webhooks that still need the node for their requests.
     pub(super) node_users: TaskTracker,
     role: HostRole,
+    options: Option<StartOptions>,
     gives_way: AtomicBool,
 }
 
 impl RpcHost {
-    pub(super) fn new(node: Node, shared: Arc<Shared>, front_end: FrontEnd, role: HostRole) -> Self {
+    pub(super) fn new(
+        node: Node,
+        shared: Arc<Shared>,
+        front_end: FrontEnd,
+        role: HostRole,
+        options: Option<StartOptions>,
+    ) -> Self {
         Self {
             node,
             shared,
@@ -76,6 +84,7 @@ impl RpcHost {
             stop: CancellationToken::new(),
             node_users: TaskTracker::new(),
             role,
+            options,
             gives_way: AtomicBool::new(false),
         }
     }
@@ -91,6 +100,11 @@ impl RpcHost {
     }
 
     fn hello(&self) -> Hello {
+        let any_network = self.node.home_guard() == HomeGuard::Off;
+        let stand_in = match &self.role {
+            HostRole::Permanent => None,
+            HostRole::StandIn { own } => own.clone(),
+        };
         Hello {
             distchat: VERSION,
             level: LEVEL,
@@ -103,6 +117,8 @@ impl RpcHost {
             directory: self.node.directory().map(ToOwned::to_owned),
             warnings: self.node.warnings().to_vec(),
             state: state(&self.node),
+            options: self.options.clone().map(|options| StartOptions { any_network, ..options }),
+            stand_in,
         }
     }
 }

@@ -2,6 +2,8 @@
 //!
 //! The profile's lock decides. A program that runs the node only because nobody else does is a *stand-in*, and gives way to a
 //! daemon. It uses its own node through the socket, so it handles giving way like any other change of node.
+//!
+//! Whoever takes a node over keeps its [restrictions](crate::base::start_options).
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,6 +19,7 @@ use super::problem::Problem;
 use super::remote::{self, Attached, PendingRequest};
 use super::server::RpcServer;
 use super::wire::{FrontEnd, GIVE_WAY, Hello, RpcRequest};
+use crate::base::start_options::StartOptions;
 
 /// How long to wait for a node that holds the profile but has no socket, because it is starting or stopping.
 const SOCKET_TIMEOUT: Duration = Duration::from_secs(10);
@@ -46,8 +49,9 @@ pub(super) enum FoundNode {
     There(Box<remote::Greeted>),
 }
 
-/// Connects to the profile's node if it is running, otherwise starts it.
-pub(super) async fn attach_or_start(config: &Builder) -> Result<FoundNode, OpenError> {
+/// Connects to the profile's node if it is running, otherwise starts it with `config`. Fails if a running node lacks the
+/// program's `own` restrictions.
+pub(super) async fn attach_or_start(own: &Builder, config: &Builder) -> Result<FoundNode, OpenError> {
     let until = Instant::now() + SOCKET_TIMEOUT;
     let mut has_waited = false;
     loop {
@@ -57,6 +61,9 @@ pub(super) async fn attach_or_start(config: &Builder) -> Result<FoundNode, OpenE
         if let Some(directory) = config.config().private_directory().await?
             && let Some(mut greeted) = remote::greet(&directory).await?
         {
+            if let Some(wanted) = StartOptions::if_online(own) {
+                greeted.hello.check(&wanted, &[])?;
+            }
             // A program that has waited for the node to start also gets the events since that start.
             greeted.from_start = has_waited;
             return Ok(FoundNode::There(greeted.into()));
@@ -74,18 +81,31 @@ pub(super) async fn attach_or_start(config: &Builder) -> Result<FoundNode, OpenE
 }
 
 /// Starts the node in this process. If a stand-in runs it, asks that to give way. If a command does, waits for its end.
-pub(super) async fn start(config: Builder) -> Result<Node, StartError> {
+/// Also returns the settings that the node was started with.
+pub(super) async fn start(mut config: Builder) -> Result<(Node, Builder), OpenError> {
     let until = Instant::now() + DAEMON_START_TIMEOUT;
     loop {
         let in_use = match config.clone().backlog(true).start().await {
             Err(error) if error.exit_code() == EXIT_IN_USE && Instant::now() < until => error,
-            started => return started,
+            started => return Ok((started?, config)),
         };
+        // Only a node whose options are known may be asked.
+        let Some(hello) = running_hello(config.config()).await else {
+            tokio::time::sleep(RETRY_PAUSE).await;
+            continue;
+        };
+        if let Some(stand_in) = &hello.stand_in {
+            config = stand_in.restrict(config);
+            let conflicts = stand_in.conflicts(&StartOptions::of(&config), &[], &[]);
+            if !conflicts.is_empty() {
+                return Err(hello.conflict(&conflicts).into());
+            }
+        }
         if let Some((hello, answer)) = ask_once(config.config(), GIVE_WAY).await {
             let has_refused = matches!(answer, Some(Err(_)));
             let ends_soon = hello.front_end == FrontEnd::Command;
             if has_refused && !ends_soon {
-                return Err(in_use);
+                return Err(in_use.into());
             }
         }
         tokio::time::sleep(RETRY_PAUSE).await;
@@ -100,11 +120,25 @@ pub async fn running_node(config: &Config) -> Option<(Vec<PeerInfo>, Vec<HeldPee
     Some((hello.state.peers.clone(), held.unwrap_or_default()))
 }
 
+/// Like [`Client::check_options`](super::Client::check_options), for a program that uses no node itself.
+pub async fn check_running_node(config: &Config, wanted: &StartOptions, given: &[&str]) -> Result<(), Problem> {
+    match running_hello(config).await {
+        Some(hello) => hello.check(wanted, given),
+        None => Ok(()),
+    }
+}
+
 /// Returns the version and the process id of the profile's node, if it is running and answers.
 pub(crate) async fn running_version(config: &Config) -> Option<(String, u32)> {
+    let hello = running_hello(config).await?;
+    Some((hello.version, hello.pid))
+}
+
+/// Returns the first line of the profile's node, if it is running and answers.
+async fn running_hello(config: &Config) -> Option<Hello> {
     let Ok(Some(directory)) = config.private_directory().await else { return None };
-    let Ok(Some((remote, _attached))) = remote::attach(directory).await else { return None };
-    Some((remote.hello.version.clone(), remote.hello.pid))
+    let Ok(Some(greeted)) = remote::greet(&directory).await else { return None };
+    Some(greeted.hello)
 }
 
 /// Returns the first line of the profile's node, if one runs, and its answer to a request, if it gives one.
@@ -133,7 +167,11 @@ pub(super) async fn keep(
 ) -> Result<(), Problem> {
     while let Some(detached) = attached.run().await {
         attached = detached;
-        match next_node(&config, front_end, &keep_server).await {
+        let restricted = match &attached.node_options {
+            Some(previous) => previous.restrict(config.clone()),
+            None => config.clone(),
+        };
+        match next_node(&config, &restricted, front_end, &keep_server).await {
             Ok(greeted) => attached.resume(*greeted),
             Err(error) => {
                 let problem = Problem::new("closed", format!("distchat has stopped: {error}"));
@@ -147,19 +185,21 @@ pub(super) async fn keep(
 
 /// Connects to the profile's next node. If no other process starts one, this one does, as a stand-in.
 async fn next_node(
+    own: &Builder,
     config: &Builder,
     front_end: FrontEnd,
     keep_server: &impl Fn(RpcServer),
 ) -> Result<Box<remote::Greeted>, OpenError> {
     loop {
-        let node = match attach_or_start(config).await? {
+        let node = match attach_or_start(own, config).await? {
             FoundNode::There(greeted) => return Ok(greeted),
             FoundNode::Here(node) => node,
         };
         for warning in node.warnings() {
             tracing::warn!("{warning}");
         }
-        match RpcServer::start(&node, &Arc::default(), front_end, HostRole::StandIn) {
+        let role = HostRole::StandIn { own: StartOptions::if_online(own) };
+        match RpcServer::start(&node, &Arc::default(), front_end, role, StartOptions::if_online(config)) {
             // The next round attaches to this node through its socket.
             Ok(Some(server)) => keep_server(server),
             // Only a profile in memory gets no socket, and no client is ever attached to one.

@@ -41,7 +41,7 @@ pub use client::Client;
 pub use compat::capabilities::Capabilities;
 pub use events::{Events, Notification};
 pub(crate) use holder::running_version;
-pub use holder::{OpenError, running_node};
+pub use holder::{OpenError, check_running_node, running_node};
 pub use operation::{Call, Operation, OperationEffect, PageAccess, encode, operations, verb_of};
 pub use operations::{Seen, TABLES, UPLOAD_PART};
 pub use problem::Problem;

@@ -23,6 +23,7 @@ use super::socket::{self, Stream};
 use super::wire::{
     AnyHello, FromNode, FrontEnd, Hello, MAX_ANSWER, MAX_REQUEST, NodeSummary, RawAnswer, RpcRequest, VERSION,
 };
+use crate::base::start_options::StartOptions;
 
 /// How many requests may wait to be sent. Callers with further ones wait.
 const MAX_QUEUED_REQUESTS: usize = 256;
@@ -87,7 +88,7 @@ pub(super) async fn attach(directory: PathBuf) -> Result<Option<(Remote, Attache
 pub(super) struct Greeted {
     directory: PathBuf,
     lines: RemoteLines,
-    hello: Hello,
+    pub(super) hello: Hello,
     /// Whether this program was there before the node, and so wants its events from the start.
     pub(super) from_start: bool,
 }
@@ -117,6 +118,8 @@ impl Greeted {
             level,
             from_start: from_start || is_own,
             addresses: Vec::new(),
+            own_options: None,
+            node_options: remote.hello.options.clone(),
             profile: remote.profile.subscribe(),
             requests: request_receiver,
             state,
@@ -186,6 +189,10 @@ pub(super) struct Attached {
     from_start: bool,
     /// What this program was told to connect to. Each later node does so, too.
     pub(super) addresses: Vec<Multiaddr>,
+    /// This program's options. Each later node must have the restrictions among them.
+    pub(super) own_options: Option<StartOptions>,
+    /// The options of the latest node that was online.
+    pub(super) node_options: Option<StartOptions>,
     profile: watch::Receiver<ProfileState>,
     requests: mpsc::Receiver<PendingRequest>,
     state: watch::Sender<NodeSummary>,
@@ -228,6 +235,9 @@ impl Attached {
         let is_other_node = hello.state.peer_id != self.state.borrow().peer_id;
         self.from_start = self.watching && is_other_node;
         self.front_end = hello.front_end;
+        if hello.options.is_some() {
+            self.node_options = hello.options;
+        }
         self.lines = Some(lines);
         self.level.send_replace(hello.level);
         self.begin_takeover(hello.state);
@@ -269,7 +279,7 @@ impl Attached {
         }
     }
 
-    /// Waits for the node to come back.
+    /// Waits for the node to come back. A node that lacks this program's restrictions does not count.
     async fn reconnect(&self) -> Option<Greeted> {
         let grace = if self.front_end == FrontEnd::Daemon { RESTART_GRACE } else { Duration::ZERO };
         let until = Instant::now() + grace;
@@ -277,7 +287,8 @@ impl Attached {
             tokio::time::sleep(RECONNECT_PAUSE).await;
             let greeted = greet(&self.directory).await.ok().flatten();
             if greeted.is_some() || Instant::now() >= until {
-                return greeted;
+                let wanted = self.own_options.as_ref();
+                return greeted.filter(|greeted| wanted.is_none_or(|wanted| greeted.hello.check(wanted, &[]).is_ok()));
             }
         }
     }

@@ -13,6 +13,7 @@ use super::connection::{self, HostRole, RpcHost};
 use super::operations::Shared;
 use super::socket::{Socket, Stream};
 use super::wire::{FrontEnd, Full, VERSION};
+use crate::base::start_options::StartOptions;
 
 /// How many programs may be attached at once. Each takes one *place*.
 const MAX_ATTACHED: usize = 64;
@@ -41,10 +42,11 @@ impl RpcServer {
         shared: &Arc<Shared>,
         front_end: FrontEnd,
         role: HostRole,
+        options: Option<StartOptions>,
     ) -> std::io::Result<Option<Self>> {
         let Some(directory) = node.directory() else { return Ok(None) };
         let socket = Socket::listen(directory)?;
-        let host = RpcHost::new(node.clone(), Arc::clone(shared), front_end, role);
+        let host = RpcHost::new(node.clone(), Arc::clone(shared), front_end, role, options);
         Ok(Some(Self { stop: host.stop.clone(), task: tokio::spawn(serve(socket, host)) }))
     }
 
@@ -145,7 +147,7 @@ mod tests {
     async fn excess_client_is_refused_until_a_place_is_free() {
         let directory = tempfile::tempdir().unwrap();
         let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await.unwrap();
-        let host = RpcHost::new(node.clone(), Arc::default(), FrontEnd::Daemon, HostRole::Permanent);
+        let host = RpcHost::new(node.clone(), Arc::default(), FrontEnd::Daemon, HostRole::Permanent, None);
         let stop = host.stop.clone();
         let socket = Socket::listen(directory.path()).unwrap();
         let serving = tokio::spawn(accept(socket, host, Duration::from_millis(50)));

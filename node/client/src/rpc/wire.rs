@@ -24,6 +24,7 @@ use super::compat::EncodedState;
 use super::operation::{OperationEffect, verb_of};
 use super::problem::Problem;
 use crate::base::base64::Bytes;
+use crate::base::start_options::StartOptions;
 
 /// The protocol's version. Increased by every change that an older version would not understand.
 pub(super) const VERSION: u32 = 1;
@@ -90,6 +91,31 @@ pub struct Hello {
     pub(super) directory: Option<PathBuf>,
     pub(super) warnings: Vec<String>,
     pub(super) state: NodeSummary,
+    /// What the node was started with, unless it stays offline.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) options: Option<StartOptions>,
+    /// If a stand-in runs the node: its own options, without those that it has kept from an earlier node.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) stand_in: Option<StartOptions>,
+}
+
+impl Hello {
+    /// Fails if the node does not satisfy a program's options: see [`StartOptions::conflicts`].
+    pub(super) fn check(&self, wanted: &StartOptions, given: &[&str]) -> Result<(), Problem> {
+        let Some(running) = &self.options else { return Ok(()) };
+        let conflicts = wanted.conflicts(running, &self.state.listen, given);
+        if conflicts.is_empty() { Ok(()) } else { Err(self.conflict(&conflicts)) }
+    }
+
+    pub(super) fn conflict(&self, options: &[&str]) -> Problem {
+        let pid = self.pid;
+        let options = options.join(" and --");
+        let message = format!(
+            "process {pid} already runs this profile, with other settings for --{options}: end that process \
+             (`distchat service stop` ends the one in the background), or use its settings"
+        );
+        Problem::new("attach", message)
+    }
 }
 
 /// The first and only line that a program gets when too many are attached already.

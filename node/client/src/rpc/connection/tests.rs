@@ -22,7 +22,7 @@ fn name(name: &str) -> RoomName {
 }
 
 fn host(node: &Node) -> Arc<RpcHost> {
-    Arc::new(RpcHost::new(node.clone(), Arc::default(), FrontEnd::Daemon, HostRole::Permanent))
+    Arc::new(RpcHost::new(node.clone(), Arc::default(), FrontEnd::Daemon, HostRole::Permanent, None))
 }
 
 /// Returns the attached program's end of the socket, and the task that serves it.

@@ -40,6 +40,8 @@ async fn attach_to_test(level: u32) -> (Remote, Attached, BufReader<Stream>) {
             directory: None,
             warnings: Vec::new(),
             state: NodeSummary::default(),
+            options: None,
+            stand_in: None,
         };
         stream.write_all((serde_json::to_string(&hello).unwrap() + "\n").as_bytes()).await.unwrap();
         BufReader::new(stream)

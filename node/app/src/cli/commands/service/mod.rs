@@ -18,7 +18,7 @@ use distchat_client::features::service::{self, ServedPage, upgrade};
 use distchat_client::model::question::{Consent, Question};
 use distchat_client::output::printer::Printer;
 use distchat_client::rpc::exit::{self, Failure, IN_USE};
-use distchat_client::rpc::{Client, FrontEnd, running_node};
+use distchat_client::rpc::{Client, FrontEnd, check_running_node, running_node};
 
 use super::web::{self, Addresses, Web, opener};
 use super::{Context, Verb};
@@ -97,9 +97,14 @@ impl<'a> NodelessContext<'a> {
         let service = blocking(move || Ok(service::Service::new(&config, options, is_background))).await??;
         match action {
             ServiceAction::Install(_) | ServiceAction::Start(_) => {
+                let installs = matches!(action, ServiceAction::Install(_));
+                // An installation replaces the background program, whatever its options are.
+                if !installs {
+                    check_running_node(&cli::config(self.args), &self.args.start_options(), &self.args.given_names())
+                        .await?;
+                }
                 self.confirm_new_identity(&service).await?;
                 Box::pin(self.join_rooms(printer)).await?;
-                let installs = matches!(action, ServiceAction::Install(_));
                 let started = Box::pin(self.start(&service, installs)).await?;
                 let older_release_warning = Box::pin(upgrade::older_holder(&cli::config(self.args))).await;
                 // The browser comes first, because a warning may be a dialog, which waits for the user.
@@ -213,8 +218,8 @@ impl<'a> NodelessContext<'a> {
             ));
         } else if uses_other_node {
             self.notice(&format!(
-                "distchat is already running in a terminal or as a daemon. When that ends, its options, such as \
-                 --no-mdns, no longer apply, and you stay online until you run {}",
+                "distchat is already running in a terminal or as a daemon. When that ends, you stay online until you \
+                 run {}",
                 report::command("service stop", self.args)
             ));
         }
