@@ -55,6 +55,13 @@ impl Node {
         self.inner.stored.list().await
     }
 
+    /// Whether the user has left a room, and has not joined it since.
+    pub fn has_left(&self, room: &RoomName) -> bool {
+        let account = self.inner.account.read();
+        let full_name = account.rooms.full_name(room);
+        account.rooms.is_left(RoomId::of(&full_name).topic())
+    }
+
     /// Counts the lines of each author in a stored room, or in all of them.
     ///
     /// # Errors

@@ -147,6 +147,18 @@ impl Room {
         Ok(periods::fingerprint(of_slot, &of_periods))
     }
 
+    /// Whether a message is missing here that others refer to, and whose time is in this range of milliseconds since 1970.
+    ///
+    /// # Errors
+    /// If the room has failed or was left.
+    pub async fn has_holes(&self, from_ms: u64, until_ms: u64) -> Result<bool, RoomError> {
+        let ask =
+            |room: Self| async move { room.call(|reply| RoomCommand::HasHoles { from_ms, until_ms, reply }).await };
+        let of_slot = ask(self.clone()).await?;
+        let of_periods = self.ask_periods(ask).await?;
+        Ok(of_slot || of_periods.contains(&true))
+    }
+
     /// Whether another author has confirmed that they have on disk every message written here since the node started. For
     /// notes to oneself another device counts, if there is one.
     ///

@@ -78,7 +78,7 @@ impl RoomCommand {
             Self::Lines { reply, .. } => refuse(reply, why),
             Self::Members { reply, .. } => refuse(reply, why),
             Self::Fingerprint { reply } => refuse(reply, why),
-            Self::Delivered { reply } => refuse(reply, why),
+            Self::HasHoles { reply, .. } | Self::Delivered { reply } => refuse(reply, why),
             Self::Receipts { reply, .. } => refuse(reply, why),
             Self::Import { reply, .. } => refuse(reply, why),
             Self::CompareAnew { reply } | Self::AwaitCommands { reply } | Self::Greet { reply, .. } => {

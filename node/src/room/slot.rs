@@ -185,6 +185,7 @@ pub(crate) enum RoomCommand {
     Changed(Key),
     Members { at_most: usize, reply: Reply<Vec<event::Member>> },
     Fingerprint { reply: Reply<FingerprintInfo> },
+    HasHoles { from_ms: u64, until_ms: u64, reply: Reply<bool> },
     Delivered { reply: Reply<bool> },
     Receipts { of: Vec<Key>, reply: Reply<Vec<Option<event::Receipt>>> },
     Import { messages: Arc<Vec<Vec<u8>>>, is_new_mail: bool, reply: Reply<Imported> },

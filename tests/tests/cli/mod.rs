@@ -6,6 +6,8 @@ mod configuring;
 #[cfg(unix)]
 mod daemon;
 #[cfg(unix)]
+mod finishing;
+#[cfg(unix)]
 mod habits;
 mod input;
 #[cfg(unix)]
@@ -20,7 +22,7 @@ mod rooms;
 mod typed;
 
 #[cfg(not(unix))]
-skipped!("skipped: needs the signals, terminals or sockets of Unix": commands, daemon, habits, leaving, refusals);
+skipped!("skipped: needs the signals, terminals or sockets of Unix": commands, daemon, finishing, habits, leaving, refusals);
 
 #[cfg(not(target_os = "linux"))]
 skipped!("skipped: needs /proc or LD_PRELOAD of Linux": many_rooms);

@@ -51,13 +51,20 @@ fn warnings(launch: &Launch, words: &[&str], input: &str) -> String {
     finished.stderr.join("\n")
 }
 
+/// Like [`warnings`], for a command that must exit with 7.
+fn incomplete(launch: &Launch, words: &[&str], input: &str) -> String {
+    let finished = command(launch, words).plain().run(input.as_bytes());
+    assert_eq!(finished.code, Some(7), "{words:?}: {:?}", finished.stderr);
+    finished.stderr.join("\n")
+}
+
 fn long_lines() -> String {
     (0..MESSAGES).map(|n| format!("{n:.<1000}\n")).collect()
 }
 
 #[test]
 #[ignore = "slow"]
-fn reading_a_partial_history_warns() {
+fn reading_a_partial_history_warns_and_sync_fails() {
     const PARTIAL: &str = "some messages of general are still missing";
     let Some(lan) = skip::lan_or_skip(3) else { return };
     let ann = lan.host(0).chat("ann");
@@ -73,7 +80,9 @@ fn reading_a_partial_history_warns() {
     ann.kill9();
     let cy = lan.host(2).chat("cy");
     let sync = ["--linger", "60", "history", "general", "--sync"];
-    assert_has(&warnings(&cy, &sync, ""), PARTIAL);
+    assert_has(&incomplete(&cy, &[&sync[..], &["--since", "1d"]].concat(), ""), PARTIAL);
+    // The newest messages have no hole among them.
+    assert_has(&warnings(&cy, &[&sync[..], &["-n", "1"]].concat(), ""), PARTIAL);
     eventually("bob gives up on ann", || warnings(bob.launch(), &["search", "999"], "").contains(PARTIAL));
 
     ann.restart();
@@ -93,7 +102,8 @@ fn leaving_before_a_peer_has_all_messages_warns() {
     let said = warnings(&ann, &["--linger", "60", "send", "general", "hello"], "");
     assert!(!said.contains(CUT_SHORT), "{said}");
 
-    assert_has(&warnings(&ann, &["--linger", "8", "send", "general", "--lines"], &long_lines()), CUT_SHORT);
+    let said = incomplete(&ann, &["--linger", "8", "send", "general", "--lines"], &long_lines());
+    assert_has(&said, "nobody else in general has it yet");
     let line_mode = ["--linger", "8", "--room", "general"];
     assert_has(&warnings(&ann, &line_mode, &long_lines()), CUT_SHORT);
 }

@@ -159,6 +159,10 @@ fn first_commands_of_each_page_work() {
         bo.has("acme/general", "<bot>")
     });
 
+    ana.run(&block("bots.md", 2));
+    ana.run(&block("bots.md", 3));
+    bo.gets("acme/general", "the backup is done");
+
     for command in commands::<5>("private.md") {
         ana.run_as_person(&command);
     }

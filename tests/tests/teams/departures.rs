@@ -85,6 +85,19 @@ fn removal_names_the_files_at_risk_and_fetches_them_on_request() {
 }
 
 #[test]
+fn removal_first_fetches_what_only_the_leaver_has() {
+    let machine = Machine::loopback();
+    let [ann, eve] = ["ann", "eve"].map(|name| machine.chat(name).start());
+    create_team(&[&ann, &eve], "");
+    share(&eve, "plans.bin", &[&ann]);
+
+    let said = run_plain(ann.launch(), &["team", "remove", "acme", "eve", "--yes"], "", 0);
+    assert!(!said.contains("plans.bin"), "{said}");
+    drop(eve);
+    assert_gets(&ann, "plans.bin");
+}
+
+#[test]
 #[ignore = "slow"]
 fn silent_sender_holds_up_neither_the_removal_nor_get() {
     let machine = Machine::loopback();

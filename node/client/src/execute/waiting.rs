@@ -7,8 +7,9 @@ use tokio::time::{sleep, timeout};
 use crate::features::catch_up::FirstPeerTimeout;
 use crate::features::handover::{self, Keeper};
 use crate::features::private::via::mailbox;
+use crate::features::undelivered::{self, Written};
 use crate::model::policy::WaitPolicy;
-use crate::rpc::Client;
+use crate::rpc::{Client, Problem};
 
 /// How often a condition is checked that no event announces.
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -25,6 +26,8 @@ pub(super) const ANSWER_OF_MEMBERS: Duration = Duration::from_secs(3);
 const LAST_MESSAGES: Duration = Duration::from_secs(15);
 /// How long a chat waits for files that the user wants before a removal.
 const FILES_IN_CHAT: Duration = Duration::from_secs(20);
+/// How long a command that reads waits for a first answer, unless `--linger` is shorter.
+const ANSWER_BEFORE_READING: Duration = Duration::from_secs(1);
 /// How long after the first peer the others are expected. They answer at about the same time.
 const FURTHER_PEERS: Duration = Duration::from_secs(1);
 
@@ -56,6 +59,14 @@ impl WaitPolicy {
         let has_default_linger = matches!(self, Self::ToTheEnd { linger_is_given: false, .. });
         let in_hall = if has_default_linger && self.ends_node(node) { FIND_MEMBERS_IN_HALL } else { usual };
         FirstPeerTimeout { usual, in_hall }
+    }
+
+    /// Returns how long a command that reads waits for a first answer. `None` if it reads what is here.
+    pub(super) fn before_reading(self) -> Option<Duration> {
+        match self {
+            Self::ToTheEnd { linger, .. } if !linger.is_zero() => Some(linger.min(ANSWER_BEFORE_READING)),
+            _ => None,
+        }
     }
 
     /// Returns how long to try a new relay. The node gives up by itself after some seconds.
@@ -113,6 +124,14 @@ impl WaitPolicy {
     /// Gives a member or a relay time to fetch what was sent, if the node ends with this command.
     pub async fn linger(self, node: &Client) {
         self.linger_for(node, Keeper::MemberOrRelay).await;
+    }
+
+    /// Fails if the node ends with this command, and has the only copy of what was written. `--linger 0` accepts that.
+    pub async fn check_handover(self, node: &Client, written: Written<'_>) -> Result<(), Problem> {
+        match self.for_own_node(node) {
+            Some(linger) if !linger.is_zero() => undelivered::check(node, linger, written).await,
+            _ => Ok(()),
+        }
     }
 
     pub async fn linger_for(self, node: &Client, keeper: Keeper) {

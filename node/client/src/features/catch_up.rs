@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use distchat_node::{RoomName, RoomState, SyncState};
+use distchat_node::{RoomInfo, RoomName, RoomRelay, RoomState, SyncState};
 use tokio::time::{Instant, sleep};
 
-use crate::features::hall;
 use crate::features::private::via::{gaps, mailbox};
-use crate::rpc::{Client, Problem, Room};
+use crate::features::{devices, hall, members};
+use crate::rpc::{Client, Problem};
 
 /// How often the room's state is checked.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -17,6 +17,8 @@ const SETTLE_TIME: Duration = Duration::from_millis(500);
 const DISCOVERY_TIME: Duration = Duration::from_secs(2);
 /// How long a sync with peers may make no progress.
 const STUCK_AFTER: Duration = Duration::from_secs(60);
+/// How long [`wait_briefly`] lets messages arrive.
+const MAX_BRIEF_WAIT: Duration = Duration::from_secs(10);
 /// Up to this many messages arrive so soon that people are not told of catching up.
 pub const MIN_REPORTED_BACKLOG: u64 = 50;
 
@@ -97,6 +99,86 @@ pub async fn wait_within(node: &Client, name: &RoomName, timeout: FirstPeerTimeo
     }
 }
 
+/// What is going on in some rooms.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Activity {
+    /// Nothing arrives, and some room has no peer.
+    Silent,
+    Fetching,
+    InSync,
+}
+
+/// Whether anybody could bring news of an open room: a member, a relay or another device of the user.
+pub(crate) async fn could_get_news(node: &Client, name: &RoomName) -> Result<bool, Problem> {
+    if members::has_others(node, name).await? || devices::has_others(node).await {
+        return Ok(true);
+    }
+    Ok(!mailbox::of(node, name).await.is_empty())
+}
+
+/// Lets open rooms fetch what those have who answer within `patience`. Returns whether anybody has answered.
+///
+/// Silence is no failure, unlike in [`wait`]. The error says that a room is known to be behind.
+pub(crate) async fn wait_briefly(node: &Client, names: &[RoomName], patience: Duration) -> Result<bool, String> {
+    // Another process's node reports its state only to programs that want its events.
+    let _notices = node.notices().await;
+    let deadline = Instant::now() + MAX_BRIEF_WAIT;
+    let carriers = carriers(node, names).await;
+    let mut activity = Activity::Silent;
+    let mut since = Instant::now();
+    loop {
+        let mut rooms = node.rooms();
+        rooms.retain(|room| names.contains(&room.name) && room.state != RoomState::Paused);
+        let mut relays = node.relays().await.unwrap_or_default();
+        relays.retain(|relay| carriers.contains(&relay.room));
+        let unfinished = unfinished_room(&rooms, &relays);
+        let current = match unfinished {
+            Some(_) => Activity::Fetching,
+            None if rooms.iter().all(|room| room.sync == SyncState::InSync) => Activity::InSync,
+            None => Activity::Silent,
+        };
+        if current != activity {
+            activity = current;
+            since = Instant::now();
+        }
+        let is_settled = match activity {
+            Activity::Silent => since.elapsed() >= patience,
+            Activity::Fetching => false,
+            Activity::InSync => since.elapsed() >= SETTLE_TIME,
+        };
+        if !is_settled && Instant::now() < deadline {
+            sleep(POLL_INTERVAL).await;
+            continue;
+        }
+        if let Some(name) = unfinished {
+            return Err(format!("{name} is still catching up"));
+        }
+        rooms.retain(|room| room.sync == SyncState::InSync);
+        for room in &rooms {
+            wait_until_stored(node, &room.name).await?;
+        }
+        return Ok(!rooms.is_empty() || relays.iter().any(|relay| relay.is_fetched));
+    }
+}
+
+/// Returns these rooms, and those whose mailboxes hold the envelopes of a single conversation.
+async fn carriers(node: &Client, names: &[RoomName]) -> Vec<RoomName> {
+    let mut carriers = names.to_vec();
+    if let [only] = names {
+        carriers.extend(mailbox::of(node, only).await.into_iter().map(|relay| relay.room));
+    }
+    carriers
+}
+
+/// Returns a room for which a peer or a relay has more.
+fn unfinished_room(rooms: &[RoomInfo], relays: &[RoomRelay]) -> Option<RoomName> {
+    let syncing = rooms.iter().find(|room| !matches!(room.sync, SyncState::Alone | SyncState::InSync));
+    if let Some(room) = syncing {
+        return Some(room.name.clone());
+    }
+    relays.iter().find(|relay| mailbox::is_fetching(relay)).map(|relay| relay.room.clone())
+}
+
 async fn is_nobody_at_relay(node: &Client, room: &RoomName) -> bool {
     mailbox::of(node, room).await.iter().all(|relay| relay.peers == 0)
 }
@@ -125,15 +207,7 @@ pub fn behind(why: String) -> Problem {
     Problem::new("unconfirmed", format!("{why}: newer messages may be missing"))
 }
 
-/// Returns a warning if a room that has caught up still lacks messages that others refer to.
-///
-/// That is no failure of [`wait`]: their only holder may never come back.
-pub(crate) async fn partial_history_warning(room: &Room) -> Option<String> {
-    let is_partial = room.fingerprint().await.ok()?.missing > 0;
-    is_partial.then(|| still_missing(room.name()))
-}
-
-fn still_missing(room: &RoomName) -> String {
+pub(crate) fn still_missing(room: &RoomName) -> String {
     format!("some messages of {room} are still missing: {}", gaps::REMEDY)
 }
 

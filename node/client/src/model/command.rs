@@ -178,8 +178,6 @@ pub struct HistorySelection {
     pub newest: Option<usize>,
     pub since: Option<Moment>,
     pub until: Option<Moment>,
-    /// Whether a program gets the messages of earlier rooms, too. People always do.
-    pub with_earlier: bool,
 }
 
 /// What a script waits for after its posts.

@@ -104,6 +104,11 @@ impl RoomTask {
                 self.show_status();
                 reply.send(Ok(())).ok();
             }
+            RoomCommand::HasHoles { from_ms, until_ms, reply } => {
+                let times = from_ms..until_ms;
+                let has_holes = self.replica.room().holes().any(|claim| times.contains(&claim.key.time.millis()));
+                reply.send(Ok(has_holes)).ok();
+            }
             RoomCommand::Delivered { reply } => {
                 self.activity.note_delivery_check();
                 // Even with an empty list, the replica asks for receipts of the messages written here since the start.

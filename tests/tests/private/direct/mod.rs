@@ -12,7 +12,7 @@ use distchat_tests::{
     Chat, Lan, Machine, PATIENCE,
     helpers::{
         chats::pair,
-        command::{author, run, texts},
+        command::{assert_has, author, run, run_plain, texts},
         random::Random,
         wait::{ask_until, greet, room_of, settle, wait_event},
     },
@@ -92,8 +92,9 @@ fn direct_message_without_envelopes_waits_for_the_addressee() {
     let before = ann.fingerprint();
     bob.stop();
     ann.stop();
-    let sent = run(&machine.chat("ann"), &["send", "dm/bob", "--no-envelopes", "--linger", "0.5", "later"]);
-    assert_eq!(sent.last().unwrap()["event"], "undelivered");
+    let said =
+        run_plain(&machine.chat("ann"), &["send", "dm/bob", "--no-envelopes", "--linger", "0.5", "later"], "", 7);
+    assert_has(&said, "it has not reached bob yet");
     ann.restart_as(|launch| launch.options(["--no-envelopes"]));
     bob.restart();
     assert_eq!(room_of(&bob, "later"), "dm/ann".to_owned());

@@ -35,7 +35,7 @@ fn chat_asks_before_a_move_and_quotes_across_the_divider() {
     enter(&ann, "/reply a private answer");
     // The text alone is also in the input, before it is posted.
     ann.wait_text("│ a private answer");
-    assert_eq!(texts(&machine.chat("ann"), "p/team"), ["a new answer", "a private answer"]);
+    assert_eq!(texts(&machine.chat("ann"), "p/team"), ["an old question", "a new answer", "a private answer"]);
     wait_event(&bob, "invited");
     run(&machine.chat("ann"), &["forget", "general", "--yes"]);
     wait_gone(&ann, "an old question");

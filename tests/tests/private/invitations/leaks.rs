@@ -101,7 +101,7 @@ fn mangled_invitation_opens_no_public_room() {
         }
     }
     assert!(!rooms(&ann).contains('~'));
-    assert!(texts(&ann, "general").is_empty());
+    assert_eq!(ann.options(["search", "secret"]).run(b"").code, Some(8));
 }
 
 #[test]

@@ -173,7 +173,7 @@ fn command_takes_the_newest_invitation_and_warns_if_it_cannot_ask_for_one() {
 
 #[test]
 fn command_says_if_an_invitation_has_not_left_the_computer() {
-    const WAITS: &str = "the invitation has not reached bob yet";
+    const WAITS: &str = "it has not reached bob yet";
     let (mut ann, mut bob) = two_acquaintances();
     create_private_team(&[&ann]);
     ann.stop();
@@ -183,8 +183,9 @@ fn command_says_if_an_invitation_has_not_left_the_computer() {
 
     bob.stop();
     run(&offline(&ann), &["private", "club"]);
-    let waiting = attempt(&offline(&ann), &["invite", "p/club", "bob"]);
-    assert_eq!(objects(&waiting)[0]["event"], "invitation_sent");
+    let waiting = attempt(ann.launch(), &["invite", "p/club", "bob", "--linger", "0.1"]);
+    assert_eq!(waiting.code, Some(7), "{waiting:?}");
+    assert!(waiting.stdout[0].contains("invitation_sent"), "{waiting:?}");
     assert!(waiting.stderr.concat().contains(WAITS), "{waiting:?}");
 }
 

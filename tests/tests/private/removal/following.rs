@@ -1,7 +1,7 @@
 //! What the other members see of a removal, and how they follow it.
 
 use distchat_tests::{
-    Browser, Chat, Key, Machine, PATIENCE,
+    Browser, Chat, Key, Launch, Machine, PATIENCE,
     helpers::{
         chats::pair,
         command::{assert_refused, attempt, author, offline, patient, run, texts},
@@ -224,10 +224,16 @@ fn remove_catches_up_first_or_says_that_it_could_not() {
     assert_eq!(wait_event(&bob, "invited")["replaces"], "p/team");
 }
 
+/// The same profile, where it looks for others in vain.
+fn unheard(chat: &Chat) -> Launch {
+    let run_dir = chat.launch().profile_dir().with_extension("alone");
+    chat.launch().clone().options(["--linger", "0.1", "--run-dir"]).options([run_dir])
+}
+
 #[test]
 #[ignore = "slow"]
 fn remove_and_move_say_if_the_invitations_have_not_left_the_computer() {
-    const WAITS: &str = "the invitation has not reached bob yet";
+    const WAITS: &str = "it has not reached bob";
     let machine = Machine::loopback();
     let [mut ann, bob, _cem, _eve] = members(&machine, ["ann", "bob", "cem", "eve"]);
     ann.stop();
@@ -237,8 +243,8 @@ fn remove_and_move_say_if_the_invitations_have_not_left_the_computer() {
     wait_event(&bob, "invited");
 
     for command in [["remove", "p/team", "cem", "--yes"], ["move", "p/team", "team", "--yes"]] {
-        let waiting = attempt(&offline(&ann), &command);
-        assert_eq!(waiting.code, Some(0), "{waiting:?}");
+        let waiting = attempt(&unheard(&ann), &command);
+        assert_eq!(waiting.code, Some(7), "{waiting:?}");
         assert!(waiting.stderr.concat().contains(WAITS), "{waiting:?}");
     }
 }
@@ -402,8 +408,8 @@ fn carried_message_does_not_hide_that_a_later_invitation_waits() {
     let sent = run(&ann.launch().clone().options(["--linger", "6"]), &["send", "dm/bob", "earlier"]);
     assert!(sent.iter().any(|event| is(event, "carried")), "{sent:?}");
 
-    let removed = attempt(&offline(&ann), &["remove", "p/team", "eve", "--yes"]);
-    assert!(removed.stderr.concat().contains("the invitation has not reached bob yet"), "{removed:?}");
+    let removed = attempt(&unheard(&ann), &["remove", "p/team", "eve", "--yes"]);
+    assert!(removed.stderr.concat().contains("it has not reached bob yet"), "{removed:?}");
 }
 
 #[test]
@@ -561,11 +567,11 @@ fn envelope_opens_no_room_that_was_left() {
         let rooms = run(&offline(&ann), &["rooms"]);
         rooms[0]["rooms"].as_array().unwrap().iter().find(|room| room["room"] == "general").unwrap()["messages"].clone()
     };
-    let send = || run(&machine.chat("ann").options(["--linger", "1"]), &["send", "dm/bob", "hello"]);
+    let send = || attempt(&machine.chat("ann").options(["--linger", "1"]), &["send", "dm/bob", "hello"]);
     let before = stored();
     // Reading a room does not join it.
     texts(&offline(&ann), "general");
-    assert!(send().iter().any(|event| is(event, "undelivered")));
+    assert_eq!(send().code, Some(7));
     assert_eq!(stored(), before);
 
     assert_eq!(offline(&ann).room("general").options(["--no-envelopes"]).run(b"").code, Some(0));

@@ -54,8 +54,8 @@ fn sender_refills_a_relay_that_was_down_or_wiped() {
     let [ann, bob] = offline_team(&relay.address(), ["ann", "bob"].map(remote));
     let file = Sample::new("slides", 2 * MB);
     relay.kill();
-    assert_has(&file.share(&ann, GENERAL), STAY_ONLINE);
-    assert_has(&run_plain(&ann, &["send", GENERAL, "see the slides"], "", 0), "the relay does not have slides yet");
+    assert_has(&file.share_in_vain(&ann, GENERAL), STAY_ONLINE);
+    assert_has(&run_plain(&ann, &["send", GENERAL, "see the slides"], "", 7), "the relay does not have slides yet");
     relay.restart();
     // The chat's input ends before the relay has said what it lacks.
     run_plain(&ann, &["--room", GENERAL, "--linger", "60"], "", 0);

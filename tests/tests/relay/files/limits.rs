@@ -19,10 +19,10 @@ fn files_up_to_the_limit_wait_sealed_at_the_relay() {
     let [ann, bob] = offline_team(&relay.address(), ["ann", "bob"].map(remote));
 
     let too_large = Sample::new("dump", LIMIT + 1);
-    let said = too_large.share(&ann, GENERAL);
+    let said = too_large.share_in_vain(&ann, GENERAL);
     assert_has(&said, "keeps only files of up to");
     assert_has(&said, STAY_ONLINE);
-    let said = Sample::new("letter", 2 * MB).share(&ann, "dm/bob");
+    let said = Sample::new("letter", 2 * MB).share_in_vain(&ann, "dm/bob");
     assert_has(&said, "no files of direct messages");
     assert_has(&said, STAY_ONLINE);
     assert_eq!(relay.metric("stored_files"), 0);
@@ -124,7 +124,7 @@ fn sender_is_told_if_the_relay_refuses_the_message_of_a_file() {
     }
     relay.kill();
     let _full = FileRelay::start(&server, &["--max-stored-per-room", "10000"]);
-    let said = Sample::new("note", 1000).share(&ann, GENERAL);
+    let said = Sample::new("note", 1000).share_in_vain(&ann, GENERAL);
     assert_has(&said, "note is not at the relay, since the relay refuses it");
     // The next start meets the same full mailbox, so only an attempt can be promised.
     let said = run_plain(&ann, &["send", GENERAL, "refused", "--linger=0"], "", 0);
@@ -137,7 +137,7 @@ fn advice_to_stay_online_names_the_first_file_of_a_new_conversation() {
     // With `--nick`, a command would learn of the new conversation while it checks that name.
     let ann = Machine::loopback().chat("ann");
     offline_team(&relay.address(), [ann.clone().nick("ann"), remote("bob"), remote("cy")]);
-    let said = Sample::new("letter", 1000).share(&ann, "dm/bob");
+    let said = Sample::new("letter", 1000).share_in_vain(&ann, "dm/bob");
     assert!(said.lines().any(|line| line == "* stay online for letter"), "{said}");
 
     let _running = ann.clone().start();

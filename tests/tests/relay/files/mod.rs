@@ -50,6 +50,12 @@ impl Sample {
         run_plain(sender, &["share", room, &self.write(sender)], "", 0)
     }
 
+    /// Runs `share`, which must fail because the file stays on this computer.
+    #[track_caller]
+    pub(super) fn share_in_vain(&self, sender: &Launch, room: &str) -> String {
+        run_plain(sender, &["share", room, &self.write(sender)], "", 7)
+    }
+
     /// Runs `share`, which must say that the relay has the file.
     #[track_caller]
     pub(super) fn deposit(&self, sender: &Launch, room: &str) {

@@ -57,7 +57,7 @@ fn removed_member_has_no_key_for_later_deposits() {
 
     // Bob shares before the removal, and learns of it from the mailbox when he comes to deposit.
     relay.kill();
-    delayed.share(&bob, GENERAL);
+    delayed.share_in_vain(&bob, GENERAL);
     relay.restart();
     run(&patient(&ann), &["team", "remove", "acme", "eve", "--yes"]);
     delayed.finish_deposit(&bob);

@@ -298,7 +298,7 @@ fn leaving_with_the_only_copy_names_the_way_to_deliver_it() {
     ann.ask("/invite bob", "invitation_sent");
     // The node forgets its receipts here.
     ann.restart();
-    assert_has(&run_plain(ann.launch(), &["send", &room, "still there?"], "", 0), "has this yet");
+    run(ann.launch(), &["send", &room, "still there?"]);
     let printed = run_plain(ann.launch(), &[], &format!("/leave {room}\n"), 0);
     assert_has(&printed, "may lack your last messages");
     assert_has(&printed, &format!("/join {room}"));

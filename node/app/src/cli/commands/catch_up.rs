@@ -6,8 +6,8 @@ use distchat_client::model::command::{Command, Listing};
 /// Whether a command that reads a room catches up first.
 #[derive(Args, Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct CatchUp {
-    /// Get new messages from the others first; if neither a member nor the relay answers within --linger seconds (longer on a
-    /// very large network), or some days may be missing, print what is here and exit with 7
+    /// Insist on new messages: if neither a member nor the relay answers within --linger seconds (longer on a very large
+    /// network), or messages are missing that may yet come, print what is here and exit with 7
     #[arg(long)]
     pub(super) sync: bool,
 }

@@ -9,6 +9,9 @@ use distchat_node::RoomName;
 use super::catch_up::CatchUp;
 
 /// Print the messages of a room, oldest first.
+///
+/// Includes the old rooms that this one replaced. If distchat is not running yet, this first gets new messages from
+/// whoever answers within a second.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct History {
     /// The room to read
@@ -27,8 +30,8 @@ pub(crate) struct History {
     #[arg(long, value_name = "WHEN", value_parser = Moment::parse)]
     until: Option<Moment>,
 
-    /// With --json, also print the messages of the old rooms that this one replaced; a team's room always includes them
-    #[arg(long)]
+    /// Has no effect: the messages of earlier rooms are always printed
+    #[arg(long, hide = true)]
     earlier: bool,
 
     #[command(flatten)]
@@ -36,17 +39,13 @@ pub(crate) struct History {
 }
 
 impl History {
+    /// Whether the node's other rooms may be needed for catching up: they bring direct messages, and news of a team.
     pub(crate) fn syncs(&self) -> bool {
-        self.catch_up.sync
+        self.catch_up.sync || !self.target.is_public()
     }
 
     pub(super) fn command(&self) -> Command {
-        let history = command::HistorySelection {
-            newest: self.newest,
-            since: self.since,
-            until: self.until,
-            with_earlier: self.earlier,
-        };
+        let history = command::HistorySelection { newest: self.newest, since: self.since, until: self.until };
         self.catch_up.then_print(Listing::History(history))
     }
 }

@@ -36,6 +36,7 @@ use distchat_client::base::room_kind::{RoomKind, Successor};
 use distchat_client::execute::warnings;
 use distchat_client::features::devices::old_key;
 use distchat_client::features::team::groups;
+use distchat_client::features::undelivered::Written;
 use distchat_client::model::command::Command;
 use distchat_client::rpc::FrontEnd;
 use distchat_client::rpc::exit::Failure;
@@ -257,6 +258,13 @@ impl Verb {
         {
             files::finish_deposits(context, time).await?;
         }
+        let result = match (result, self.written(room.as_ref())) {
+            (Ok(()), Some(written)) => {
+                let checking = context.policy.waiting.check_handover(&context.client, written);
+                Box::pin(checking).await.map_err(Failure::from)
+            }
+            (result, _) => result,
+        };
         // Alerts are what a chat shows about a room, such as a waiting stranger. These two commands are about them already.
         let is_about_alerts = matches!(self, Self::Here(_) | Self::Private(private::PrivateVerb::Via { .. }));
         match room {
@@ -298,6 +306,20 @@ impl Verb {
             Self::Line(line::LineVerb::Pins(_)) => false,
             Self::Send(_) | Self::Share(_) | Self::Line(_) | Self::Private(_) => true,
             _ => false,
+        }
+    }
+
+    /// Returns what the command writes for others to get. `room` is its resolved room.
+    fn written<'a>(&'a self, room: Option<&'a RoomName>) -> Option<Written<'a>> {
+        use private::PrivateVerb::{Invite, Move, Remove, Via};
+        match self {
+            Self::Send(send) => Some(Written::Messages(&send.target)),
+            Self::Share(share) => Some(Written::Files(&share.target)),
+            Self::Line(_) if self.writes() => room.map(Written::Messages),
+            Self::Private(Via { target, .. }) => Some(Written::Messages(target)),
+            Self::Private(Invite { .. } | Remove { .. } | Move { .. }) => room.map(Written::Invitations),
+            Self::Team(team) => team.action.as_ref().map(Written::Team),
+            _ => None,
         }
     }
 

@@ -9,8 +9,9 @@ use crate::cli::args;
 
 /// Find messages in your rooms.
 ///
-/// Searches all rooms, or those of --room. After an import, messages take a while to become searchable. The command
-/// waits for that, unless distchat is already running: then it prints what it has found so far.
+/// Searches all rooms, or those of --room. If distchat is not running yet, this first gets new messages from whoever
+/// answers within a second. After an import, messages take a while to become searchable. The command waits for that,
+/// unless distchat is already running: then it prints what it has found so far.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Search {
     /// A message must contain all these words; the last one may be incomplete; '"two words"' is a phrase

@@ -15,7 +15,7 @@ use super::private::pasted;
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Team {
     #[command(subcommand)]
-    action: Option<TeamAction>,
+    pub(super) action: Option<TeamAction>,
 }
 
 impl Team {

@@ -65,10 +65,10 @@ pub(super) const EXIT_CODES: &[(&str, &str)] = &[
     ("6", "Cannot listen on an address, or connect to it"),
     (
         "7",
-        "Not finished in time. `--wait`: the message or file is saved here, but not yet by enough others; `--sync`, \
-         `link`: messages may still be missing; `get`: the time is up, or nobody online has a former member's \
-         file; `accept`, `team`, `retire`: waiting for a \
-         member to come online",
+        "Known to be incomplete. A command that writes: it is saved here and must not be repeated, but no other \
+         computer has it yet, or fewer than `--wait` asks for; a command that reads, `link`: messages may still be \
+         missing; `get`: the time is up, or nobody online has a former member's file; `accept`, `team`, `retire`: \
+         waiting for a member to come online",
     ),
     (
         "8",

@@ -2,21 +2,18 @@
 //!
 //! A direct message is *carried* once another node has it in an envelope.
 
-use distchat_node::{AuthorId, Key, RoomName, RoomRelay};
+use distchat_node::{Key, RoomName, RoomRelay};
 use tokio::time::{sleep, timeout};
 
 use super::run::Run;
 use crate::base::room_kind::RoomKind;
 use crate::execute::waiting::POLL_INTERVAL;
 use crate::execute::warnings;
-use crate::features::hall;
 use crate::features::handover::{self, Keeper};
 use crate::features::nearby::{self, MAX_SEEN_ROOMS};
-use crate::features::private::report::{self, PrivateReport};
+use crate::features::private::report::PrivateReport;
 use crate::features::private::via::mailbox;
 use crate::features::private::via::report::RelayReport;
-use crate::features::team::private::PrivateRoom;
-use crate::features::team::{TeamReport, newcomers};
 use crate::model::command::DeliveryWait;
 use crate::model::policy::WaitPolicy;
 use crate::model::report::Report;
@@ -29,11 +26,9 @@ pub(super) async fn deliver(run: &mut Run, delivery: DeliveryWait) -> Result<(),
     }
     linger(run.policy().waiting, &room, delivery.last).await;
     if let Some(last) = delivery.last {
-        let is_at_relay = deposit(run, &room, last).await?;
+        deposit(run, &room, last).await?;
         if room.name().is_conversation() {
-            locate_direct_message(run, &room, last).await?;
-        } else if !is_at_relay {
-            warn_if_undelivered(run, &room).await?;
+            report_if_carried(run, &room, last).await?;
         }
     }
     if delivery.is_new_room && !room.name().is_alias() {
@@ -146,8 +141,8 @@ async fn is_carried(node: &Client, conversation: &RoomName, key: Option<Key>) ->
     key.is_some_and(|key| carried.contains(&key))
 }
 
-/// Says where a direct message is, if the node ends now and the other author does not have it.
-async fn locate_direct_message(run: &mut Run, room: &Room, last: Key) -> Result<(), Problem> {
+/// Says so if the node ends now, and others carry a direct message that the other author does not have.
+async fn report_if_carried(run: &mut Run, room: &Room, last: Key) -> Result<(), Problem> {
     let node = room.client();
     if node.is_attached() || room.delivered().await? {
         return Ok(());
@@ -156,62 +151,7 @@ async fn locate_direct_message(run: &mut Run, room: &Room, last: Key) -> Result<
     let keys = node.carried(room.clone()).await?;
     if keys.contains(&last) {
         run.tell(Report::Private(PrivateReport::Carried { room, keys })).await;
-        return Ok(());
     }
-    run.tell(Report::Private(PrivateReport::Undelivered(room))).await;
-    if hall::is_inside(node).await {
-        run.notice(hall::NEEDS_SHARED_ROOM.to_owned()).await;
-    }
-    Ok(())
-}
-
-/// If the node ends now, gives others time to fetch the invitations. Names the people whose invitation has not left.
-pub(super) async fn hand_over_invitations(run: &mut Run, invited: &[AuthorId]) -> Result<(), Problem> {
-    let node = run.node();
-    let waiting = run.policy().waiting;
-    if !waiting.ends_node(&node) {
-        return Ok(());
-    }
-    waiting.linger(&node).await;
-    let mut unreached = Vec::new();
-    for contact in node.contacts().await? {
-        if invited.contains(&contact.author) && !handover::is_passed_on(&node, &contact.room).await {
-            unreached.push(contact);
-        }
-    }
-    if !unreached.is_empty() {
-        run.notice(report::invitation_waits(&unreached)).await;
-    }
-    Ok(())
-}
-
-async fn warn_if_undelivered(run: &mut Run, room: &Room) -> Result<(), Problem> {
-    if let Some(private) = PrivateRoom::find(room.client(), room.name()).await? {
-        return warn_if_private_and_undelivered(run, room, private).await;
-    }
-    let lingered = run.policy().waiting.for_members();
-    let warning = handover::cut_short_warning(room, lingered).await;
-    run.notices(warning).await;
-    Ok(())
-}
-
-/// Says so if the node has the only copy, and cannot deliver it now. Colleagues outside of a private room cannot pass its messages on.
-async fn warn_if_private_and_undelivered(run: &mut Run, room: &Room, private: PrivateRoom) -> Result<(), Problem> {
-    let node = room.client();
-    let others = private.others(node.author());
-    let mut is_on_its_way = false;
-    if node.is_attached() {
-        let unreachable = newcomers::out_of_reach(node, &private.team, &others).await;
-        is_on_its_way = others.iter().any(|person| !unreachable.contains(person));
-    }
-    if others.is_empty() || is_on_its_way || room.delivered().await? {
-        return Ok(());
-    }
-    let text = format!(
-        "nobody else in {} has this yet: they get it once they are online while distchat runs here",
-        private.shown()
-    );
-    run.tell(Report::Team(TeamReport::Undelivered { team: private.team.name, text }.into())).await;
     Ok(())
 }
 

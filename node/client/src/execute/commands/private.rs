@@ -9,7 +9,7 @@ use futures::future::{BoxFuture, join, join_all};
 use tokio::time::{Instant, sleep};
 
 use super::run::Run;
-use super::{delivery, people, posts, successors, unlisted};
+use super::{people, posts, successors, unlisted};
 use crate::base::hints::Hints;
 use crate::base::room_kind::RoomKind;
 use crate::execute::waiting::POLL_INTERVAL;
@@ -221,7 +221,7 @@ async fn invite(run: &mut Run, who: Option<Invitees>) -> Result<(), Problem> {
     conclude(run, reports).await?;
     if is_sent {
         run.warn_of_former_colleagues(&authors).await;
-        delivery::hand_over_invitations(run, &authors).await?;
+        waiting.linger(&node).await;
     }
     Ok(())
 }

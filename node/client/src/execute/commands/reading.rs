@@ -10,7 +10,7 @@ use super::run::Run;
 use crate::base::units::Moment;
 use crate::features::devices::old_key;
 use crate::features::private::via::gaps;
-use crate::features::{catch_up, files, search};
+use crate::features::{catch_up, files, members, search};
 use crate::model::command::{HISTORY, HistorySelection, Listing};
 use crate::model::report::Report;
 use crate::rpc::{Client, MAX_FOUND, Problem, Room};
@@ -52,9 +52,12 @@ pub(super) async fn read(run: &mut Run, listing: Listing, sync: bool) -> Result<
     let absence = why_absent(&node, &run.current()?);
     let room = if sync { visit_in_sync(run).await? } else { rooms::visit_stored(run).await? };
     if !sync && let Some(why) = absence {
-        run.notice(format!("{why}, so newer messages may be missing: --sync fetches them first")).await;
+        let has_answer = Box::pin(catch_up_briefly(run, vec![room.name().clone()])).await?;
+        if !has_answer {
+            run.notice(format!("{why}, so newer messages may be missing: --sync fetches them first")).await;
+        }
     }
-    if !sync {
+    if !sync && run.outcome.behind.is_none() {
         mention_incomplete(run, std::slice::from_ref(room.name())).await;
     }
     Box::pin(report_gaps(run, &room, &listing, sync)).await?;
@@ -86,6 +89,36 @@ fn why_absent(node: &Client, room: &RoomName) -> Option<String> {
     is_closed.then(|| format!("{room} was not open in the running distchat"))
 }
 
+/// Catches up in those of these stored rooms that the user has not left, if anybody could answer. Returns whether
+/// somebody has.
+async fn catch_up_briefly(run: &mut Run, stored: Vec<RoomName>) -> Result<bool, Problem> {
+    let node = run.node();
+    let Some(patience) = run.policy().waiting.before_reading() else { return Ok(false) };
+    let mut names = Vec::new();
+    let mut could_get_news = false;
+    for name in stored {
+        if node.has_left(name.clone()).await? {
+            continue;
+        }
+        // The node opens the other rooms by itself. A room that cannot be opened is read as it is.
+        let is_open = if name.is_public() { node.visit_room(&name).await.is_ok() } else { node.room(&name).is_some() };
+        if is_open {
+            could_get_news = could_get_news || catch_up::could_get_news(&node, &name).await.unwrap_or(false);
+            names.push(name);
+        }
+    }
+    if !could_get_news {
+        return Ok(false);
+    }
+    match catch_up::wait_briefly(&node, &names, patience).await {
+        Ok(has_answer) => Ok(has_answer),
+        Err(why) => {
+            run.outcome.behind = Some(catch_up::behind(why));
+            Ok(true)
+        }
+    }
+}
+
 /// Visits the current room, and waits until it is in sync. If that fails, what is here can still be read.
 async fn visit_in_sync(run: &mut Run) -> Result<Room, Problem> {
     let node = run.node();
@@ -97,8 +130,7 @@ async fn visit_in_sync(run: &mut Run) -> Result<Room, Problem> {
     Ok(room)
 }
 
-/// Says which days a room may lack. With `sync`, the command fails if it lists a time that a long absence has cost, and
-/// warns if other messages are known to be missing.
+/// Says which days a room may lack. With `sync`, the command fails if messages of the listed times may yet come.
 async fn report_gaps(run: &mut Run, room: &Room, listing: &Listing, sync: bool) -> Result<(), Problem> {
     let node = run.node();
     if sync {
@@ -106,33 +138,38 @@ async fn report_gaps(run: &mut Run, room: &Room, listing: &Listing, sync: bool) 
     }
     let open = gaps::of(&node, room.name()).await?;
     let has_caught_up = sync && run.outcome.behind.is_none();
-    let Some(notice) = gaps::notice(&open) else {
-        if has_caught_up {
-            let warning = catch_up::partial_history_warning(room).await;
-            run.notices(warning).await;
-        }
+    if !has_caught_up {
+        run.notices(gaps::notice(&open)).await;
         return Ok(());
-    };
-    if has_caught_up {
-        let listed = listed_times(room, listing, run.policy().is_for_people()).await?;
-        for gap in open.iter().filter(|gap| gap.is_long_absence) {
-            let from_ms = listed.start.max(gap.from_ms.unwrap_or(0));
-            let until_ms = listed.end.min(gap.until_ms);
-            if from_ms < until_ms {
-                run.outcome.behind = Some(Problem::new("unconfirmed", notice));
-                return Ok(());
-            }
-        }
     }
-    run.notice(notice).await;
+    let has_holes = room.fingerprint().await?.missing > 0;
+    let hole_notice = has_holes.then(|| catch_up::still_missing(room.name()));
+    let Some(notice) = gaps::notice(&open).or(hole_notice) else { return Ok(()) };
+    let listed = listed_times(room, listing).await?;
+    let is_gap_listed =
+        open.iter().any(|gap| listed.start.max(gap.from_ms.unwrap_or(0)) < listed.end.min(gap.until_ms));
+    if is_gap_listed || may_fill_hole(room, listed).await? {
+        run.outcome.behind = Some(Problem::new("unconfirmed", notice));
+    } else {
+        run.notice(notice).await;
+    }
     Ok(())
 }
 
+/// Whether a message of these times is missing, and a member who is offline may have it. Those online have been asked.
+async fn may_fill_hole(room: &Room, times: Range<u64>) -> Result<bool, Problem> {
+    if !room.has_holes(times.start, times.end).await? {
+        return Ok(false);
+    }
+    let others = members::others(room.client(), room.name()).await?;
+    Ok(others.iter().any(|member| !member.online))
+}
+
 /// Returns the times at which a further message could change a listing, in milliseconds since 1970.
-async fn listed_times(room: &Room, listing: &Listing, is_for_people: bool) -> Result<Range<u64>, Problem> {
+async fn listed_times(room: &Room, listing: &Listing) -> Result<Range<u64>, Problem> {
     match listing {
-        Listing::History(history) => selected_times(room, history, history.with_earlier || is_for_people).await,
-        Listing::Deferred(Some(history)) => selected_times(room, history, history.with_earlier).await,
+        Listing::History(history) => selected_times(&room.clone().with_earlier(true), history).await,
+        Listing::Deferred(Some(history)) => selected_times(&room.clone().with_earlier(false), history).await,
         Listing::Deferred(None) => Ok(Range::default()),
         Listing::Pins => Ok(0..u64::MAX),
         Listing::Files { newest } => {
@@ -143,14 +180,14 @@ async fn listed_times(room: &Room, listing: &Listing, is_for_people: bool) -> Re
     }
 }
 
-async fn selected_times(room: &Room, history: &HistorySelection, with_earlier: bool) -> Result<Range<u64>, Problem> {
+async fn selected_times(room: &Room, history: &HistorySelection) -> Result<Range<u64>, Problem> {
     let until_ms = history.until.map_or(u64::MAX, Moment::millis);
     if let Some(since) = history.since {
         return Ok(since.millis()..until_ms);
     }
     let count = history.newest.unwrap_or(HISTORY);
     let page = history.until.map_or(Page::Newest(count), |until| Page::Before(until.place(), count));
-    let lines = room.clone().with_earlier(with_earlier).lines(page).await?;
+    let lines = room.lines(page).await?;
     let keys: Vec<Key> = lines.iter().map(|line| line.key).collect();
     Ok(page_start_ms(&keys, count)..until_ms)
 }
@@ -180,7 +217,7 @@ pub(super) async fn mention_gaps(run: &mut Run, rooms: &[RoomName]) -> Result<()
 /// Says which of these rooms are known to be incomplete. An empty list stands for all rooms.
 async fn mention_incomplete(run: &mut Run, names: &[RoomName]) {
     let node = run.node();
-    // A node that was started for this command has had no time to catch up.
+    // A node that was started for this command fails it instead.
     if run.context.guest.is_some() || run.policy().waiting.ends_node(&node) {
         return;
     }
@@ -189,7 +226,7 @@ async fn mention_incomplete(run: &mut Run, names: &[RoomName]) {
 }
 
 async fn print_history(run: &mut Run, room: Room, history: &HistorySelection) -> Result<(), Problem> {
-    let room = room.with_earlier(history.with_earlier || run.policy().is_for_people());
+    let room = room.with_earlier(true);
     let until = history.until.map(Moment::place);
     if let Some(since) = history.since {
         return print_between(run, &room, since.place(), until).await;
@@ -247,6 +284,7 @@ async fn point_to_old_key(run: &mut Run) {
 }
 
 pub(super) async fn find(run: &mut Run, query: Query, newest: usize) -> Result<(), Problem> {
+    Box::pin(catch_up_for_search(run, &query.rooms)).await?;
     let found = find_when_indexed(run, &query, newest).await?;
     let hits = found.hits.len();
     let is_complete = found.indexing.is_none();
@@ -259,11 +297,26 @@ pub(super) async fn find(run: &mut Run, query: Query, newest: usize) -> Result<(
     }
     mention_incomplete(run, &query.rooms).await;
     Box::pin(mention_gaps(run, &query.rooms)).await?;
+    if let Some(behind) = run.outcome.behind.take() {
+        return Err(behind);
+    }
     match hits {
         0 if is_complete => Err(Problem::already_told("nothing-found")),
         0 => Err(Problem::new("search", "nothing was found so far; try again later")),
         _ => Ok(()),
     }
+}
+
+/// Lets a node that was started for a search catch up in these rooms. An empty list stands for all rooms.
+async fn catch_up_for_search(run: &mut Run, searched: &[RoomName]) -> Result<(), Problem> {
+    let node = run.node();
+    if !run.policy().waiting.ends_node(&node) {
+        return Ok(());
+    }
+    let mut stored: Vec<RoomName> = node.stored_rooms().await?.into_iter().map(|room| room.name).collect();
+    stored.retain(|name| searched.is_empty() || searched.contains(name));
+    catch_up_briefly(run, stored).await?;
+    Ok(())
 }
 
 /// Searches. If the node ends with this command, first waits for the index, which would otherwise never be completed.

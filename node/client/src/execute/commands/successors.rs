@@ -6,7 +6,7 @@ use distchat_node::RoomName;
 
 use super::private::{conclude, require_private};
 use super::run::Run;
-use super::{delivery, people, posts, rooms, unlisted};
+use super::{people, posts, rooms, unlisted};
 use crate::base::room_kind::{RoomKind, Successor};
 use crate::execute::warnings;
 use crate::features::private::moving::Moving;
@@ -59,7 +59,8 @@ pub(super) async fn replace(run: &mut Run, roll: Roll) -> Result<(), Problem> {
     let node = run.node();
     let reports = roll.replace(&node, run.current()?).await?;
     run.tell_private(reports).await;
-    delivery::hand_over_invitations(run, &roll.authors()).await
+    run.policy().waiting.linger(&node).await;
+    Ok(())
 }
 
 pub(super) async fn move_on(run: &mut Run, moving: Moving) -> Result<(), Problem> {
@@ -99,7 +100,8 @@ pub(super) async fn move_with(run: &mut Run, label: RoomName, roll: Roll) -> Res
     }
     reports.extend(roll.reports(|members| PrivateReport::Moved { room: new, members }));
     conclude(run, reports).await?;
-    delivery::hand_over_invitations(run, &roll.authors()).await
+    run.policy().waiting.linger(&node).await;
+    Ok(())
 }
 
 pub(super) async fn dismiss(run: &mut Run) -> Result<(), Problem> {

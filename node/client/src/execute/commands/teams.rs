@@ -18,6 +18,7 @@ use crate::features::team::lookup::{self, Purpose};
 use crate::features::team::{self, TeamAction, TeamOutcome, TeamReport, sync};
 use crate::model::command::{Agreed, Command};
 use crate::model::policy::{Asking, Background, Stdin};
+use crate::model::question::departure::FILES_BEFORE_REMOVAL;
 use crate::model::question::{self, Consent, Question};
 use crate::model::report::Report;
 use crate::rpc::Problem;
@@ -230,8 +231,10 @@ pub(super) async fn perform(run: &mut Run, action: TeamAction) -> Result<(), Pro
     if team::introduces_user(&node, &action).await {
         people::name_before_meeting(run).await?;
     }
-    if let TeamAction::Remove { team, who, fetch: true, .. } = &action {
-        Box::pin(fetch_files(run, team, who)).await?;
+    match &action {
+        TeamAction::Remove { team, who, fetch: true, .. } => Box::pin(fetch_all_files(run, team, who)).await?,
+        TeamAction::Remove { team, who, .. } => Box::pin(fetch_files_briefly(run, team, who)).await?,
+        _ => {}
     }
     let mut removed = Vec::new();
     match Box::pin(team::run(&node, action.clone())).await? {
@@ -261,12 +264,26 @@ pub(super) async fn perform(run: &mut Run, action: TeamAction) -> Result<(), Pro
     }
     if let Some(undelivered) = sync::spread(&node, &action, waiting.for_team()).await? {
         run.tell(Report::Team(undelivered.into())).await;
+    } else if action.is_change() && !waiting.ends_node(&node) {
+        warn_if_unheard(run, &action).await?;
     }
     if let TeamAction::Remove { team, .. } = &action {
         Box::pin(settle_files(run, team, &removed)).await?;
     }
     if action.is_change() {
         waiting.linger(&node).await;
+    }
+    Ok(())
+}
+
+/// Says so if a node that keeps running has yet to pass a change on. If the node ends, the exit code tells.
+async fn warn_if_unheard(run: &mut Run, action: &TeamAction) -> Result<(), Problem> {
+    let Some(team) = action.team() else { return Ok(()) };
+    if sync::is_unheard(&run.node(), team).await? {
+        let text = "no other member has heard of this yet: it takes effect for them once they are online while distchat \
+                    runs here";
+        let report = TeamReport::Undelivered { team: team.to_owned(), text: text.to_owned() };
+        run.tell(Report::Team(report.into())).await;
     }
     Ok(())
 }
@@ -309,8 +326,28 @@ async fn export_team(run: &mut Run, request: ExportRequest) -> Result<(), Proble
     Ok(())
 }
 
+/// Fetches the files that only these members hold, for at most [`FILES_BEFORE_REMOVAL`]. [`settle_files`] names the rest.
+async fn fetch_files_briefly(run: &mut Run, team: &str, keys: &[String]) -> Result<(), Problem> {
+    let node = run.node();
+    let team = node.team(team.to_owned()).await?;
+    let departing = team::files::departing(&team, keys);
+    if !team::files::has_source(&team, &departing) {
+        return Ok(());
+    }
+    let fetching = async {
+        let survey = team::files::survey(&node, &team, &departing).await;
+        // This comes first, because the downloads would evict spare copies.
+        survey.keep_held(&node).await;
+        team::files::fetch(&node, survey.at_risk).await
+    };
+    if let Ok(failures) = tokio::time::timeout(FILES_BEFORE_REMOVAL, fetching).await {
+        run.notices(failures).await;
+    }
+    Ok(())
+}
+
 /// Fetches the files that only these members hold. A fetch that fails or stalls does not prevent their removal.
-async fn fetch_files(run: &mut Run, team: &str, keys: &[String]) -> Result<(), Problem> {
+async fn fetch_all_files(run: &mut Run, team: &str, keys: &[String]) -> Result<(), Problem> {
     let node = run.node();
     let team = node.team(team.to_owned()).await?;
     let departing = team::files::departing(&team, keys);
@@ -329,7 +366,7 @@ async fn fetch_files(run: &mut Run, team: &str, keys: &[String]) -> Result<(), P
     let names = team::files::names(&at_risk);
     // Otherwise this would be shown only after the removal.
     if run.policy().shows_progress {
-        run.notice(format!("downloading {names}; to remove at once, press Ctrl-C and leave out --fetch")).await;
+        run.notice(format!("downloading {names}; to remove sooner, press Ctrl-C and leave out --fetch")).await;
     }
     let patience = run.policy().waiting.for_files();
     let Ok(failures) = tokio::time::timeout(patience, team::files::fetch(&node, at_risk)).await else {

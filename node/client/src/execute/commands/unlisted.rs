@@ -177,7 +177,8 @@ async fn deliver(run: &mut Run, target: &PrivateRoom, added: &[Person]) -> Resul
     } else {
         newcomers::out_of_reach(&node, &target.team, added).await
     };
-    if !waiting.is_empty() {
+    // If the node ends with the command, the exit code tells.
+    if !waiting.is_empty() && !run.policy().waiting.ends_node(&node) {
         let text = format!(
             "{} has not reached {} yet: they get it once they are online with release 0.7 or later, while \
              distchat runs here",

@@ -105,8 +105,6 @@ pub enum PrivateReport {
         room: RoomName,
         keys: Vec<Key>,
     },
-    /// A direct message is on this node only.
-    Undelivered(RoomName),
     Relay(RelayReport),
 }
 
@@ -276,12 +274,6 @@ impl PrivateReport {
             Self::Carried { room, .. } => format!(
                 "{room} is not reachable: others keep your message, encrypted, and pass it on when they are back"
             ),
-            Self::Undelivered(room) => {
-                format!(
-                    "{room} is not reachable: your message will be delivered when they are back, if distchat is \
-                     running here"
-                )
-            }
         })
     }
 
@@ -339,7 +331,6 @@ impl PrivateReport {
             Self::Carried { room, keys } => {
                 ("carried", json!({"room": room, "ids": keys.iter().map(|key| key.id).collect::<Vec<_>>()}))
             }
-            Self::Undelivered(room) => ("undelivered", json!({"room": room})),
         };
         if let Some(fields) = object.as_object_mut() {
             fields.insert("event".to_owned(), event.into());
@@ -402,12 +393,6 @@ pub(crate) fn has_plain_name(contact: &Contact) -> bool {
 /// Says that a contact's key is retired, and which keys are offered.
 pub fn retired(contact: &Contact, offered: &[AuthorId]) -> String {
     format!("{} has replaced their key, and the old one gets no more messages. {}", who(contact), offers(offered))
-}
-
-/// Says that an invitation to these contacts is on this computer only.
-pub(crate) fn invitation_waits(contacts: &[Contact]) -> String {
-    let names = list(contacts.iter().map(|contact| partner_name(&contact.room).to_owned()));
-    format!("the invitation has not reached {names} yet: they get it once they are online while distchat runs here")
 }
 
 /// Names the keys that are offered in place of a retired one.

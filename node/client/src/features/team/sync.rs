@@ -170,6 +170,25 @@ pub async fn spread(node: &Client, action: &TeamAction, patience: Duration) -> R
         return Ok(None);
     }
     let Some(name) = action.team() else { return Ok(None) };
+    let Some(team) = with_news(node, name).await? else { return Ok(None) };
+    let is_outside = team.role.is_none();
+    // Whoever has left no longer sees who is online, and so waits in any case.
+    let may_be_heard = is_other_member_online(&team) || team.relay.is_some() || is_outside;
+    let patience = if may_be_heard { patience } else { Duration::ZERO };
+    let team = wait(node, name, patience).await?;
+    let warning = consequence(node, &team, action);
+    Ok(warning.map(|text| TeamReport::Undelivered { team: team.name, text }))
+}
+
+/// Whether a team has other members, and neither they nor the relay have heard of a change that the user has just made.
+pub(crate) async fn is_unheard(node: &Client, name: &str) -> Result<bool, Problem> {
+    let Some(team) = with_news(node, name).await? else { return Ok(false) };
+    let has_colleagues = team.members.iter().any(|member| !member.own);
+    Ok(has_colleagues && !has_reached_others(&team))
+}
+
+/// Returns a team that the user has just changed, unless there is nothing to spread.
+async fn with_news(node: &Client, name: &str) -> Result<Option<Team>, Problem> {
     let team = match node.team(name.to_owned()).await {
         // The user has left a team that they were still joining, so it is gone from this profile.
         Err(problem) if problem.code == "no-such-team" => return Ok(None),
@@ -177,28 +196,23 @@ pub async fn spread(node: &Client, action: &TeamAction, patience: Duration) -> R
     };
     let has_just_left =
         team.log.last().is_some_and(|event| event.kind == TeamEventKind::Left && event.by.author == node.author());
-    let is_outside = team.role.is_none();
     // Outside of a team, the only change to spread is a departure in its log. The last member leaves without one.
-    if is_outside && !has_just_left {
-        return Ok(None);
-    }
-    // Whoever has left no longer sees who is online, and so waits in any case.
-    let may_be_heard = is_other_member_online(&team) || team.relay.is_some() || is_outside;
-    let patience = if may_be_heard { patience } else { Duration::ZERO };
-    let team = wait(node, name, patience).await?;
-    let warning = undelivered_warning(node, &team, action);
-    Ok(warning.map(|text| TeamReport::Undelivered { team: team.name, text }))
+    let has_news = team.role.is_some() || has_just_left;
+    Ok(has_news.then_some(team))
 }
 
-/// Says what follows from a change that members have not got. Returns `None` if it has spread far enough.
-fn undelivered_warning(node: &Client, team: &Team, action: &TeamAction) -> Option<String> {
+fn has_reached_others(team: &Team) -> bool {
+    team.is_in_sync || is_other_member_online(team)
+}
+
+/// Says what follows from a removal or an invitation that members have not got.
+fn consequence(node: &Client, team: &Team, action: &TeamAction) -> Option<String> {
     let unaware = names(team.members.iter().filter(|member| member.is_unaware).map(|member| &member.person));
     let is_only_member = team.members.len() == 1;
-    let has_reached_others = team.is_in_sync || is_other_member_online(team);
     let answers_mail = team.relay.is_some() && node.capabilities().joining_by_mail;
     let text = match action {
         _ if action.removes() && !unaware.is_empty() => {
-            let how = if has_reached_others {
+            let how = if has_reached_others(team) {
                 "when they are online again"
             } else {
                 "only while distchat runs here, so leave it running"
@@ -215,12 +229,7 @@ fn undelivered_warning(node: &Client, team: &Team, action: &TeamAction) -> Optio
         TeamAction::Invite { .. } if is_only_member || !team.is_in_sync => {
             "no other member knows of this invitation, so distchat must be running here when it is accepted".to_owned()
         }
-        _ if has_reached_others || is_only_member => return None,
-        _ => {
-            "no other member has heard of this yet: it takes effect for them once they are online while distchat runs \
-             here"
-                .to_owned()
-        }
+        _ => return None,
     };
     Some(text)
 }

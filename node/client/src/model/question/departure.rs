@@ -1,10 +1,15 @@
 //! What the question before a removal, or before leaving a team, says about files that would be lost.
 
+use std::time::Duration;
+
 use super::Question;
 use crate::features::team::{TeamAction, files};
 use crate::model::command::{Agreed, Command};
 use crate::model::policy::Policy;
 use crate::rpc::{Client, Problem};
+
+/// How long a removal waits for files, unless the user asks for all of them. A thief can read meanwhile.
+pub(crate) const FILES_BEFORE_REMOVAL: Duration = Duration::from_secs(10);
 
 /// Adds the files at risk to the question about `action`, which names people by their keys.
 pub(crate) async fn with_files(
@@ -14,8 +19,7 @@ pub(crate) async fn with_files(
     policy: Policy,
 ) -> Result<Question, Problem> {
     match action {
-        // With `--yes`, looking for the files must not delay the removal, so they are named afterwards. With `--fetch`,
-        // they are downloaded anyway.
+        // With `--yes`, the files that could not be fetched are named afterwards. With `--fetch`, all are downloaded.
         TeamAction::Remove { team, who, fetch: false, yes: false } => {
             before_removal(node, question, team, who, policy).await
         }
@@ -47,8 +51,10 @@ async fn before_removal(
         question.text += " They cannot be downloaded now, because their sender is offline.";
         return Ok(question);
     }
+    let seconds = FILES_BEFORE_REMOVAL.as_secs();
+    question.text += &format!(" They are downloaded first, for at most {seconds} seconds.");
     if !policy.has_dialogs() {
-        question.text += " To download them first, repeat the command with --fetch.";
+        question.text += " To wait for all of them, repeat the command with --fetch.";
         return Ok(question);
     }
     let fetching = TeamAction::Remove { team: team.name, who: who.to_vec(), fetch: true, yes: false };

@@ -53,7 +53,19 @@ operations! {
     /// Returns the rooms in the history, open or not.
     #[operation("stored-rooms", Read)]
     fn stored_rooms(&self) -> Vec<StoredRoom> {
-        Ok(self.node.stored_rooms().await?)
+        let mut rooms = self.node.stored_rooms().await?;
+        let joined = self.node.state().joined;
+        // Opening a room stores it. A public room that was only looked into, and stayed empty, may be a typo.
+        rooms.retain(|room| {
+            let is_unused = room.name.is_public() && room.messages == 0 && !joined.contains(&room.name);
+            !is_unused || self.node.room(&room.name).is_some()
+        });
+        Ok(rooms)
+    }
+
+    #[operation("has-left", Read)]
+    fn has_left(&self, room: RoomName) -> bool {
+        Ok(self.node.has_left(&room))
     }
 
     #[operation("usage", Read)]

@@ -123,6 +123,11 @@ operations! {
         Ok(self.room(room)?.fingerprint().await?)
     }
 
+    #[operation("has-holes", Read)]
+    fn has_holes(&self, room: RoomName, from_ms: u64, until_ms: u64) -> bool {
+        Ok(self.room(room)?.has_holes(from_ms, until_ms).await?)
+    }
+
     #[operation("delivered", Read)]
     fn delivered(&self, room: RoomName) -> bool {
         Ok(self.room(room)?.delivered().await?)

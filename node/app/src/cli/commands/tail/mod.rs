@@ -105,7 +105,7 @@ impl Tail {
     }
 
     fn selection(&self) -> HistorySelection {
-        HistorySelection { newest: Some(self.newest), since: self.since, until: None, with_earlier: false }
+        HistorySelection { newest: Some(self.newest), since: self.since, until: None }
     }
 
     /// Prints the messages that `-n` selects.
