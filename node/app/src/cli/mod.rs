@@ -231,10 +231,12 @@ async fn start_with_node(
                 notify: args.notify,
             };
             let chat = Box::pin(distchat_tui::run(client.clone(), options, signals, logs));
-            return notify::beside(client, args.notifications(), chat).await;
+            let result = notify::beside(client.clone(), args.notifications(), chat).await;
+            return unless_node_is_lost(&client, result);
         }
         Ok(Ok((client, args))) => {
-            return Box::pin(serve(client, &args, output_format(&args), signals, diagnostics)).await;
+            let result = Box::pin(serve(client.clone(), &args, output_format(&args), signals, diagnostics)).await;
+            return unless_node_is_lost(&client, result);
         }
         Ok(Err(failure)) => failure,
         Err(error) => Failure::unexpected(format!("starting failed: {error}; this is a bug in distchat")),
@@ -246,6 +248,14 @@ async fn start_with_node(
         }
     }
     Err(failure)
+}
+
+/// A front end sees only that its events have ended. The client knows why.
+fn unless_node_is_lost(client: &Client, result: Result<(), Failure>) -> Result<(), Failure> {
+    match client.loss() {
+        Some(problem) => Err(problem.into()),
+        None => result,
+    }
 }
 
 fn output_format(args: &Args) -> OutputFormat {
@@ -274,6 +284,7 @@ async fn open(mut args: Args, front_end: FrontEnd) -> Result<(Client, Args), Fai
     } else {
         Client::open(config, front_end).await?
     };
+    client.check_options(&args.start_options(), &args.given_names())?;
     // Only another process's node has to be told of `--connect`. One started here has the addresses in its configuration.
     let connect = if client.attached_to().is_some() { args.connect.clone() } else { Vec::new() };
     if args.verb.is_none() || !connect.is_empty() {
@@ -372,13 +383,7 @@ async fn show_warnings(events: Option<Events>, verb: &Verb, diagnostics: &Diagno
 
 /// Returns all settings of the node.
 fn builder(args: &Args) -> Builder {
-    let guard = if args.any_network || args.no_mdns {
-        HomeGuard::Off
-    } else if args.home_networks {
-        HomeGuard::On
-    } else {
-        HomeGuard::Undecided
-    };
+    let guard = if args.any_network { HomeGuard::Off } else { HomeGuard::On };
     let builder = Builder::from(config(args)).conversations(true).envelopes(!args.no_envelopes).home_guard(guard);
     builder.file_quota(args.file_quota).fetch_files_up_to(if args.keep_files { u64::MAX } else { AUTO_FETCH })
 }
