@@ -165,7 +165,8 @@ pub use model::presence::Typist;
 pub use model::private::gap::Gap;
 pub use model::private::relay::{FarPeer, Nat, PunchFailure, RelayProposal, RelayState, RoomRelay};
 pub use model::private::{
-    Acquaintance, Contact, Exclusion, Invitation, Move, Person, PrivateError, Standing, Succession, Trust,
+    Acquaintance, Contact, Exclusion, Invitation, Move, Objection, Person, PrivateError, Standing, Succession, Trust,
+    WrongReader,
 };
 pub use model::search::{Found, Hit, Indexing, Query};
 pub use model::secret::Secret;

@@ -11,13 +11,14 @@ use distchat_crdt::{AuthorId, RoomName};
 use super::{
     Account, Keys, Step,
     names::{Alias, SecretName, is_key},
+    objections,
     observed::{Observed, People},
     rooms::{Membership, NOTES, Partner, RoomEntry, Rooms},
     teams::colleagues,
 };
 use crate::model::{
     guest::GuestId,
-    private::{Person, PrivateError, Standing, Trust},
+    private::{Person, PrivateError, Standing, Trust, WrongReader},
 };
 
 /// Once this many requests wait, authors who share no room with the user are refused.
@@ -174,7 +175,7 @@ fn bound_contact<'a>(rooms: &'a Rooms, nick: &RoomName) -> Option<&'a Partner> {
 
 /// Returns who else goes by a nick, except the user and the author's former keys.
 fn namesakes(account: &Account, author: AuthorId, nick: &Alias, people: &People) -> Vec<AuthorId> {
-    let mut all = people.called_in_rooms(nick);
+    let mut all = fitting(account, nick, people.called_in_rooms(nick), people);
     all.extend(bound_contact(&account.rooms, nick).map(|bound| bound.author));
     all.remove(&author);
     all.remove(&account.me);
@@ -191,56 +192,15 @@ pub(crate) fn others_called(account: &Account, author: AuthorId, who: &str, peop
     Alias::of_nick(without_prefix(who)).map(|nick| namesakes(account, author, &nick, people)).unwrap_or_default()
 }
 
-/// Returns everybody whom a nick may mean in an invitation.
-///
-/// An unbound nick means all who go by it. A bound one means its key, and also the members of the user's teams who go
-/// by it now, since it may have been bound years ago. Strangers do not count then, or anybody could make a name
-/// ambiguous by taking it. `dm/NICK` means only the bound key.
-fn people_called(account: &Account, who: &str, people: &People) -> Vec<AuthorId> {
-    let Some(nick) = Alias::of_nick(without_prefix(who)) else { return Vec::new() };
-    let mut called = people.called_in_rooms(&nick);
+/// Returns everybody but the user whom a nick fits, given those who have exactly that one. Unless a colleague is among them,
+/// it also fits the colleagues who have it as one word of their name, so that a visitor `ana` does not pass for Ana Lopez.
+fn fitting(account: &Account, nick: &Alias, mut called: BTreeSet<AuthorId>, people: &People) -> BTreeSet<AuthorId> {
+    let is_colleague = |author: &AuthorId| colleagues::is_colleague(account, *author);
     called.remove(&account.me);
-    let Some(bound) = bound_contact(&account.rooms, &nick) else { return called.into_iter().collect() };
-    let mut meant = vec![bound.author];
-    if !names_conversation(who) {
-        called.remove(&bound.author);
-        meant.extend(called.into_iter().filter(|author| colleagues::is_colleague(account, *author)));
+    if !called.is_empty() && !called.iter().any(is_colleague) {
+        called.extend(people.partly_called(nick).into_iter().filter(is_colleague));
     }
-    meant
-}
-
-/// Fails if a nick has led to a former colleague, and may also mean anybody else.
-///
-/// Here strangers count, because a new colleague is one at first. So does somebody whose name is not known yet, and who
-/// is invited to a team without the former colleague, or has joined since the former colleague left.
-pub(crate) fn refuse_former_with_namesake(
-    account: &Account,
-    found: AuthorId,
-    who: &str,
-    people: &People,
-    now_ms: u64,
-) -> Result<(), PrivateError> {
-    let Some(nick) = Alias::of_nick(without_prefix(who)) else { return Ok(()) };
-    let is_exact = names_conversation(who) && bound_contact(&account.rooms, &nick).is_some();
-    if is_exact || !colleagues::former(account).contains(&found) {
-        return Ok(());
-    }
-    let mut others = people.called(&nick);
-    let mut newcomers = colleagues::invited_without(account, found, now_ms);
-    newcomers.extend(colleagues::nameless_newcomers(account, found));
-    others.extend(newcomers.into_iter().filter(|author| people.person(*author).nick.is_none()));
-    others.remove(&found);
-    others.remove(&account.me);
-    if others.is_empty() {
-        return Ok(());
-    }
-    let mut authors = vec![found];
-    authors.extend(others);
-    Err(PrivateError::Ambiguous { who: without_prefix(who).to_owned(), authors })
-}
-
-fn names_conversation(who: &str) -> bool {
-    who.trim().trim_start_matches('@').starts_with("dm/")
+    called
 }
 
 /// Whom a name or a key means.
@@ -293,27 +253,46 @@ pub(crate) fn look_up(
     let nick = nick.ok_or_else(|| unknown(who))?;
     let called_in_rooms = people.called_in_rooms(&nick);
     let is_nick_unproven = called_in_rooms.is_empty();
-    let mut called = if is_nick_unproven { people.called(&nick) } else { called_in_rooms };
+    let called = if is_nick_unproven { people.called(&nick) } else { called_in_rooms };
+    let others = fitting(account, &nick, called.clone(), people);
     // A user who shares the nick means the other person.
-    if called.len() > 1 {
-        called.remove(&account.me);
-    }
-    Ok(FoundPerson { nick: Some(nick), is_nick_unproven, ..found(only_match(who, called)?) })
+    let author = only_match(who, if others.is_empty() { called } else { others })?;
+    Ok(FoundPerson { nick: Some(nick), is_nick_unproven, ..found(author) })
 }
 
 impl FoundPerson {
-    /// Returns the person, if they can be given an invitation or a name.
-    pub(crate) fn invitable(
+    /// Fails if the person was found by a name that is not safe to write to.
+    pub(crate) fn check_name(&self, account: &Account, who: &str, people: &People) -> Result<(), PrivateError> {
+        let who = without_prefix(who);
+        if is_key(who) {
+            return Ok(());
+        }
+        let is_colleague = colleagues::is_colleague(account, self.author);
+        let has_left_team = !colleagues::departures(account, self.author).is_empty();
+        let is_contact = account.rooms.standing_of(self.author) == Some(Standing::Accepted) && !has_left_team;
+        // A name that is bound to a request or a former colleague may by now mean somebody else to the user.
+        if !is_colleague && !is_contact {
+            let mut authors = vec![self.author];
+            authors.extend(others_called(account, self.author, who, people));
+            if authors.len() > 1 {
+                return Err(PrivateError::Ambiguous { who: who.to_owned(), authors });
+            }
+        }
+        let conversation = account.rooms.conversation_with(self.author);
+        let is_retired = false;
+        let Some(objection) = objections::open(account, conversation, self.author, is_retired) else { return Ok(()) };
+        let reader = WrongReader { person: people.person(self.author), objection };
+        Err(PrivateError::WrongReader(reader.into()))
+    }
+
+    /// Returns the person, if they can be given a message or an invitation.
+    pub(crate) fn recipient(
         &self,
         account: &Account,
         who: &str,
         people: &People,
         keys: Option<&dyn Keys>,
     ) -> Result<Person, PrivateError> {
-        let authors = people_called(account, who, people);
-        if authors.len() > 1 {
-            return Err(PrivateError::Ambiguous { who: without_prefix(who).to_owned(), authors });
-        }
         let standing = if self.author == account.me { None } else { account.rooms.standing_of(self.author) };
         if self.is_nick_unproven && standing != Some(Standing::Accepted) {
             return Err(unknown(who));

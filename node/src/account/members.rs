@@ -9,13 +9,14 @@ use distchat_crdt::{AuthorId, Topic};
 use super::{
     Account, invitations, moves,
     names::Mark,
+    objections,
     observed::Observed,
     planted::Bug,
     rooms::{Earlier, RoomEntry},
 };
 use crate::model::{
     guest::GuestId,
-    private::{Exclusion, Move, Standing},
+    private::{Exclusion, Move, Objection, Standing},
 };
 
 /// Who was invited to a room by the user, or together with them.
@@ -67,7 +68,7 @@ pub(super) fn is_removed(account: &Account, observed: &Observed, room: &RoomEntr
     let earlier = account.rooms.earlier(current);
     let mut moves = earlier.iter().flat_map(|room| observed.moves_in(room.full_name.topic));
     let was_left_out = moves.any(|moved| moved.content.left_out.contains(&author));
-    was_left_out && !all(account, observed, current.topic()).contains(&author)
+    was_left_out && author != account.me && !all(account, observed, current.topic()).contains(&author)
 }
 
 /// The members that a room has beyond those whom its own messages and invitations show.
@@ -101,6 +102,17 @@ pub(super) fn presumed(account: &Account, observed: &Observed, room: Topic) -> P
     Presumed::Members(&members - &left_out)
 }
 
+/// The others who are known or [presumed] to be in a room.
+pub(super) fn readers(account: &Account, observed: &Observed, room: Topic) -> BTreeSet<AuthorId> {
+    let mut readers = all(account, observed, room);
+    // If a move is missing, nobody is presumed. A member can be invited later, but a secret cannot be taken back.
+    if let Presumed::Members(members) = presumed(account, observed, room) {
+        readers.extend(members);
+    }
+    readers.remove(&account.me);
+    readers
+}
+
 /// Whether an invitation may be sent to an author.
 pub(crate) fn may_be_invited(account: &Account, observed: &Observed, author: AuthorId) -> bool {
     account.rooms.standing_of(author) != Some(Standing::Blocked) && !observed.is_retired(author)
@@ -108,7 +120,7 @@ pub(crate) fn may_be_invited(account: &Account, observed: &Observed, author: Aut
 
 /// Whether the author of a move was left out of the user's room, and has made another successor of the room before it.
 /// `kept` lists those who are out of the user's room, but in that other one.
-fn is_by_former_member(moved: &Move) -> bool {
+pub(super) fn is_by_former_member(moved: &Move) -> bool {
     moved.kept.contains(&moved.by)
 }
 
@@ -140,27 +152,25 @@ pub(crate) fn candidates(
         None => Vec::new(),
     };
     let removed_before = removed_by(&moves, account.me, removed);
-    let presumed = match presumed(account, observed, room) {
-        Presumed::Members(members) => members,
-        // Inviting too few is safe: a member can be invited later, but a secret cannot be taken back.
-        Presumed::MoveMissing => BTreeSet::new(),
-    };
-    let members = all(account, observed, room).into_iter().chain(presumed).chain(others.iter().copied());
+    let members = readers(account, observed, room).into_iter().chain(others.iter().copied());
     let remaining = members.filter(|author| *author != account.me && !removed.contains(author));
-    remaining.map(|author| (author, exclusion(account, observed, &removed_before, author))).collect()
+    remaining.map(|author| (author, exclusion(account, observed, room, &removed_before, author))).collect()
 }
 
 /// Why an author is not invited to a successor, if there is a reason.
 fn exclusion(
     account: &Account,
     observed: &Observed,
+    room: Topic,
     removed_before: &BTreeSet<AuthorId>,
     author: AuthorId,
 ) -> Option<Exclusion> {
     let standing = account.rooms.standing_of(author);
     let is_new_key_of_retired = observed.retirements.iter().any(|retirement| retirement.offered.contains(&author));
     let is_guest = observed.people.nick_in_rooms(author).is_some_and(|nick| GuestId::is_nick(nick.as_bytes()));
-    if observed.is_retired(author) {
+    let is_retired = observed.is_retired(author);
+    let objection = objections::open(account, account.rooms.get(room), author, is_retired);
+    if is_retired {
         Some(Exclusion::Retired)
     } else if standing == Some(Standing::Blocked) {
         Some(Exclusion::Blocked)
@@ -168,6 +178,10 @@ fn exclusion(
         Some(Exclusion::Unconfirmed)
     } else if is_guest {
         Some(Exclusion::Guest)
+    } else if matches!(objection, Some(Objection::LeftTeam(_))) {
+        Some(Exclusion::LeftTeam)
+    } else if objection == Some(Objection::FailedVerification) {
+        Some(Exclusion::FailedVerification)
     } else if removed_before.contains(&author) && !Bug::InvitesRemoved.is_planted() {
         Some(Exclusion::Removed)
     } else {

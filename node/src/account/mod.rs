@@ -21,6 +21,7 @@ pub(crate) mod marks;
 pub(crate) mod members;
 pub(crate) mod moves;
 pub(crate) mod names;
+pub(crate) mod objections;
 pub(crate) mod observed;
 pub(crate) mod plan;
 mod planted;
@@ -120,7 +121,7 @@ pub(crate) enum AccountInput {
         members: Vec<AuthorId>,
         observed: Arc<Observed>,
     },
-    /// Dismisses the moves of a current room, or stops waiting for the invitees of an earlier one.
+    /// Dismisses the moves and objections of a current room or a conversation, or stops waiting for the invitees of an earlier one.
     Dismiss(Topic, Arc<Observed>),
     Join(Topic),
     Leave(Topic, Arc<Observed>),

@@ -1,6 +1,7 @@
 //! The moves that the user has not followed.
 //!
 //! Anybody in a room can claim to have moved on. So another member's move changes no room: the user follows it, or dismisses it.
+//! Until then, the room takes no posts.
 //!
 //! A *move* says that its author has gone on to a successor, and whom they have left out. Two successors of the same
 //! room are *rivals*. A *mark* is a hash that names a room without giving away its secret. A move is *open* until
@@ -13,6 +14,7 @@ use super::{
     invitations::{self, Pending, Relation},
     members,
     names::Mark,
+    objections,
     observed::{Observed, ObservedMessage},
     relays,
     rooms::RoomEntry,
@@ -20,8 +22,8 @@ use super::{
 };
 use crate::model::private::Move;
 
-/// How many dismissed moves are remembered for a room. This is more than are read from its history.
-const MAX_DISMISSED: usize = 128;
+/// How many dismissed moves and objections are remembered for a room. This is more than a room has moves and members.
+const MAX_DISMISSED: usize = 1024;
 
 /// What an author says about a move, in a room or by an invitation.
 struct MoveClaim {
@@ -100,9 +102,25 @@ fn with_dismissed(
     for claim in unfollowed_claims(account, observed, room, &earlier_moves, &pending) {
         let successor = claim.moved.successor;
         let invitation = pending.iter().copied().find(|invitation| invitation.content.room.mark == successor);
-        moves.push((successor, describe(&claim, observed, room, invitation, followed)));
+        let mut moved = describe(&claim, observed, room, invitation, followed);
+        moved.stops_posts = stops_posts(account, observed, room, &moved);
+        moves.push((successor, moved));
     }
     moves
+}
+
+/// Whether a post in `room` would reach somebody whom a member has left behind.
+fn stops_posts(account: &Account, observed: &Observed, room: &RoomEntry, moved: &Move) -> bool {
+    let is_by_removed =
+        members::is_by_former_member(moved) || members::is_removed(account, observed, room, moved.by.author);
+    let removes_user = moved.left_out.iter().any(|person| person.author == account.me);
+    if is_by_removed || removes_user {
+        return false;
+    }
+    // Nobody has left this room for a rival, so that matters only if it has removed a member.
+    let members = members::all(account, observed, room.topic());
+    let removes_member = moved.left_out.iter().any(|person| members.contains(&person.author));
+    !moved.is_rival || removes_member
 }
 
 /// `earlier_moves` are the moves in the room's predecessors, and `pending` the invitations that would replace the room.
@@ -175,6 +193,7 @@ fn describe(
         kept,
         relay: new_relay,
         fresh_room: None,
+        stops_posts: false,
     }
 }
 
@@ -273,6 +292,7 @@ fn implied_claim(account: &Account, observed: &Observed, invitation: &Pending<'_
     MoveClaim { key, author: from, moved, is_rival: matches!(relation, Some(Relation::Rival(_))) }
 }
 
+/// Dismisses the open moves of a room, and the objections to its readers.
 pub(super) fn dismiss(step: &mut Step<'_>, room: Topic, observed: &Observed) {
     let account = &step.account;
     let Some(entry) = account.rooms.get(room) else { return };
@@ -285,6 +305,9 @@ pub(super) fn dismiss(step: &mut Step<'_>, room: Topic, observed: &Observed) {
             .map(|(mark, _)| *mark)
             .collect(),
     };
+    let mut readers = Vec::from_iter(members::readers(account, observed, room));
+    readers.extend(entry.partner.as_ref().map(|partner| partner.author));
+    objections::dismiss(step, room, &readers, observed);
     step.edit(room, |entry| {
         entry.dismissed.extend(marks);
         entry.dismissed.drain(..entry.dismissed.len().saturating_sub(MAX_DISMISSED));

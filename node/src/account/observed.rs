@@ -111,6 +111,12 @@ impl People {
         })
     }
 
+    /// Returns the authors who have a name in a room of which one word gives this alias.
+    pub(super) fn partly_called(&self, alias: &Alias) -> BTreeSet<AuthorId> {
+        let gives_alias = |word: &str| Alias::of_nick(word).as_ref() == Some(alias);
+        self.authors_where(|sighting| !sighting.in_conversation && sighting.nick.split_whitespace().any(gives_alias))
+    }
+
     pub(super) fn public_marked(&self, mark: &Mark) -> Option<&RoomName> {
         self.public.values().find(|room| room.mark == *mark).map(SecretName::expose)
     }

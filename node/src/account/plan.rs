@@ -13,7 +13,7 @@ use super::{
     planted::Bug,
     rooms::{Departure, RoomEntry},
 };
-use crate::model::private::{Standing, Succession};
+use crate::model::private::{Move, Person, Standing, Succession};
 use crate::util::sorted_map::SortedMap;
 
 /// For how long a move is news: its room stays in the user's list, and those who stay behind can come to hear of it.
@@ -51,9 +51,18 @@ pub(crate) struct AccessPlan {
     pub(crate) earlier: SortedMap<Topic, EarlierPlan>,
     /// Who shares a team or a current private room with the user, and is not known to be removed from it.
     colleagues: BTreeSet<AuthorId>,
-    /// The rooms that take no posts, because the user has moved on from them elsewhere, and this device has not
-    /// followed. The value is the alias of the successor, if the account has it as a separate room.
-    pub(crate) frozen: SortedMap<Topic, Option<RoomName>>,
+    pub(crate) current: SortedMap<Topic, CurrentPlan>,
+}
+
+/// What decides whether a current room takes posts.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct CurrentPlan {
+    /// The other members. What speaks against one is looked up for each post, so that a removal from a team counts at once.
+    pub(crate) readers: Vec<Person>,
+    /// The latest move that [stops posts](Move::stops_posts). The user's own comes first.
+    pub(crate) stopped_by: Option<Move>,
+    /// The alias of that move's successor, if the account has it as a separate room.
+    pub(crate) successor: Option<RoomName>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -199,19 +208,26 @@ impl AccessPlan {
         room: &RoomEntry,
     ) {
         let moves = moves::of(account, observed, pending, room);
-        for (mark, moved) in moves.iter().filter(|(_, moved)| moved.by.author == account.me) {
-            let members = members::all(account, observed, room.topic());
-            let removes_member = moved.left_out.iter().any(|person| members.contains(&person.author));
-            // A *rival* is another successor of this room's predecessor. It freezes this room only by removing a member.
-            if !moved.is_rival || removes_member {
-                let other = account.rooms.marked(mark).and_then(|successor| account.rooms.current_after(successor));
-                self.frozen.insert(room.topic(), other.map(|entry| entry.alias.name()));
-            }
-        }
+        let stopping = moves.iter().filter(|(_, moved)| moved.stops_posts);
+        let stopped_by = stopping.max_by_key(|(_, moved)| moved.by.author == account.me);
+        let successor = stopped_by.and_then(|(mark, _)| account.rooms.marked(mark));
+        let last_successor = successor.and_then(|successor| account.rooms.current_after(successor));
+        let plan = CurrentPlan {
+            readers: observed.people.persons(&members::readers(account, observed, room.topic())),
+            stopped_by: stopped_by.map(|(_, moved)| moved.clone()),
+            successor: last_successor.map(|entry| entry.alias.name()),
+        };
+        self.current.insert(room.topic(), plan);
         if room.is_joined() {
             let removed = members::removed_by(&moves, account.me, &[]);
             self.colleagues.extend(observed.people.in_room(room.topic()).difference(&removed));
         }
+    }
+
+    /// Whether the user has moved on from a room elsewhere, and this device has not followed.
+    pub(crate) fn has_own_move(&self, room: Topic, me: AuthorId) -> bool {
+        let stopped_by = self.current.get(&room).and_then(|plan| plan.stopped_by.as_ref());
+        stopped_by.is_some_and(|moved| moved.by.author == me)
     }
 
     /// The relay that a room uses now. A thinned room uses none, or the deleted messages would come back.

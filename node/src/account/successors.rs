@@ -17,6 +17,7 @@ use super::{
     invitations::{self, Relation},
     members::{self, Presumed},
     names::{Alias, Label, Mark, SecretName},
+    objections,
     observed::Observed,
     rooms::{Membership, RoomEntry, Rooms},
     teams,
@@ -254,6 +255,7 @@ pub(super) fn move_on(
         succeed(&mut step.account.rooms, old.topic, &new, at_ms);
     }
     step.room = Some(new.topic);
+    objections::dismiss(step, new.topic, &invited, observed);
 
     step.intend(IntentKind::Introduce(new.clone()));
     step.intend(IntentKind::Cut { room: old.clone(), successor: new.clone(), at_ms });
@@ -275,6 +277,8 @@ pub(super) fn open_conversation(step: &mut Step<'_>, with: AuthorId, observed: &
 
 pub(super) fn invite(step: &mut Step<'_>, room: Topic, to: AuthorId, observed: &Observed) -> Result<(), PrivateError> {
     open_conversation(step, to, observed)?;
+    // Whoever invites a key means it to read the room.
+    objections::dismiss(step, room, &[to], observed);
     let account = &step.account;
     let entry = account.rooms.get(room).ok_or(PrivateError::NoInvitation)?;
     // Older releases recognise a successor only by its predecessor's mark.

@@ -56,6 +56,14 @@ pub enum RoomError {
         /// Why, and what to do.
         why: String,
     },
+    /// Somebody would read the post who is known not to be meant: see [`crate::Node::wrong_readers`] and [`crate::Node::moves`].
+    #[error("nothing goes to {room}: {why}")]
+    WrongReader {
+        /// The room.
+        room: RoomName,
+        /// Who would read it, and what to do.
+        why: String,
+    },
     /// The room was left, or never opened.
     #[error("room `{0}` is not open: join it first")]
     Left(RoomName),
@@ -71,7 +79,7 @@ pub enum RoomError {
     /// The system's clock is out of range, so no message can be dated.
     #[error("this machine's clock is out of range: set it")]
     Clock,
-    /// The history could not be read or written. This enum cannot grow, so a few refusals of released methods come as this, too.
+    /// The history could not be read or written. A few refusals come as this, too.
     #[error("{0}")]
     Store(String),
 }
@@ -87,12 +95,13 @@ impl RoomError {
             Self::TooManyRooms { .. } => "too-many-rooms",
             Self::Failed(_) => "room-failed",
             Self::Paused { .. } => "room-paused",
+            Self::WrongReader { .. } => "wrong-reader",
             Self::Left(_) => "room-not-open",
             Self::Crashed(_) => "room-crashed",
             Self::NoReceipt => "no-receipt",
             Self::Closed => "closed",
             Self::Clock => "clock",
-            // This enum cannot get new variants, so a `PostError` can only be recognized by its text.
+            // A `PostError` has no variant, so it is recognized by its text.
             Self::Store(_) if *self == Self::from(PostError::TokenReused) => "token-reused",
             Self::Store(_) if *self == Self::from(PostError::MayNotHide) => "not-allowed",
             Self::Store(_) if *self == Self::from(PostError::TooManyReactions) => "not-allowed",

@@ -183,10 +183,7 @@ impl Observer {
     }
 }
 
-/// Whether the plan needs to know a room's authors: to admit them to an earlier room, or to admit far peers to public
-/// rooms.
+/// Whether the plan needs to know a room's authors: to admit them to an earlier room, or to check who reads a current one.
 fn plan_needs_authors(room: &RoomEntry) -> bool {
-    let is_earlier = room.departure().is_some();
-    let uses_relay = room.is_current() && room.via.relay.is_some();
-    is_earlier || uses_relay
+    room.departure().is_some() || room.is_current()
 }

@@ -23,6 +23,7 @@ mod periods;
 mod posting;
 pub(crate) mod presence;
 mod quarantine;
+mod readers;
 mod retirements;
 mod routing;
 mod shared;
@@ -32,7 +33,7 @@ mod task;
 
 use std::{pin::pin, sync::Arc, time::Duration};
 
-use distchat_crdt::{Key, RoomName};
+use distchat_crdt::{AuthorId, Key, RoomName};
 use futures::future::{Either, select};
 use tokio::sync::{mpsc, oneshot};
 
@@ -81,6 +82,8 @@ pub struct Room {
     slot: Arc<Slot>,
     shared: Arc<RoomContext>,
     restart: mpsc::Sender<Arc<Slot>>,
+    /// See [`Room::addressed_to`].
+    addressee: Option<AuthorId>,
 }
 
 impl std::fmt::Debug for Room {
@@ -91,7 +94,7 @@ impl std::fmt::Debug for Room {
 
 impl Room {
     pub(crate) fn new(slot: Arc<Slot>, shared: Arc<RoomContext>, restart: mpsc::Sender<Arc<Slot>>) -> Self {
-        Self { slot, shared, restart }
+        Self { slot, shared, restart, addressee: None }
     }
 
     /// The room's name; for a private room or a conversation, its alias.

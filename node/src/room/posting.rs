@@ -54,6 +54,7 @@ impl Room {
     /// # Errors
     /// If the post is invalid or longer than [`crate::MAX_BODY`] bytes (in a conversation [`crate::MAX_DIRECT_BODY`]), of
     /// which a key takes [`crate::KEY_LEN`]. If the room has failed, is paused or was left, or the message could not be stored.
+    /// [`RoomError::WrongReader`] if somebody would read it who was removed.
     /// [`RoomError::Paused`] also refuses an author who has filled more than half of a room that is nine tenths full. In all these cases nothing was written.
     pub async fn post(&self, post: &Post) -> Result<Posted, RoomError> {
         Ok(self.posted(&self.post_message(post, None).await?))
@@ -231,10 +232,22 @@ impl Room {
         self.check_writable()
     }
 
+    /// Returns a handle for a user who has named a key, and so means it. If this is the conversation with that key, its
+    /// posts go there even if it is a [wrong reader](crate::Node::wrong_readers), unless it is retired.
+    #[must_use]
+    pub fn addressed_to(self, key: AuthorId) -> Self {
+        let addressee = self.slot.access.partner().filter(|partner| *partner == key);
+        Self { addressee, ..self }
+    }
+
     /// Fails if users must not write here.
     pub(crate) fn check_writable(&self) -> Result<(), RoomError> {
+        self.shared.check_moves(self.name(), self.slot.access.lineage.topic)?;
+        self.check_writable_but_for_moves()
+    }
+
+    pub(crate) fn check_writable_but_for_moves(&self) -> Result<(), RoomError> {
         self.shared.check_unretired(self.name())?;
-        self.shared.check_unfrozen(self.name(), self.slot.access.lineage.topic)?;
         if let Some(why) = crate::account::teams::rooms::refusal(&self.shared.account(), self.slot.access.lineage.topic)
         {
             return Err(self.slot.refusal_error(why));
@@ -248,7 +261,7 @@ impl Room {
         };
         match refusal {
             Some(why) => Err(self.slot.refusal_error(why.to_owned())),
-            None => Ok(()),
+            None => self.shared.check_readers(self.name(), self.slot.access.lineage.topic, self.addressee),
         }
     }
 

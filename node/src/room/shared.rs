@@ -95,21 +95,6 @@ impl RoomContext {
         self.plan.borrow().clone()
     }
 
-    /// Fails if the room is *frozen*: somebody whom the user has removed elsewhere is still in it.
-    pub(crate) fn check_unfrozen(&self, room: &RoomName, topic: distchat_crdt::Topic) -> Result<(), RoomError> {
-        let plan = self.plan.borrow();
-        let Some(successor) = plan.frozen.get(&topic) else { return Ok(()) };
-        let remedy = match successor {
-            None => "connect to that device or to a member".to_owned(),
-            Some(other) => format!("write in {other}, which is that new room, or `remove` them here, too"),
-        };
-        let why = format!(
-            "you have moved it to a new room on another device, or after this backup, and whoever you removed would \
-             read this; {remedy}; `dismiss` allows it anyway"
-        );
-        Err(RoomError::Paused { room: room.clone(), why })
-    }
-
     /// See [`crate::Node::await_devices`].
     pub(crate) async fn await_devices(&self) {
         if self.own_peers.is_waiting() {

@@ -2,7 +2,7 @@
 
 use std::{fs, process::Stdio};
 
-use distchat_tests::{Chat, Finished, Launch, Machine, PATIENCE, is};
+use distchat_tests::{Chat, Finished, Launch, Machine, PATIENCE, helpers::command, is};
 
 const USAGE: Option<i32> = Some(2);
 const NOTHING: Option<i32> = Some(8);
@@ -109,14 +109,14 @@ fn tail_ends_when_its_reader_does() {
 
 #[test]
 #[ignore = "slow"]
-fn surprises_keep_their_effect_and_are_pointed_out() {
+fn surprises_are_pointed_out() {
     let machine = Machine::loopback();
     assert!(says(&run(&machine, &["send", "r", "first"], b""), "r is a new room, which anybody on the network"));
     assert_eq!(run(&machine, &["send", "r", "second"], b"").stderr, [""; 0]);
-    assert!(says(&run(&machine, &["send", "r", "-"], b"x\n"), "the message is a dash"));
-    assert!(says(&run(&machine, &["send", "r", "--nick", "CI", "a"], b""), "now called CI"));
-    assert_eq!(run(&machine, &["send", "r", "--nick", "CI", "b"], b"").stderr, [""; 0]);
-    assert_eq!(texts(&machine, &["history", "r", "--since", "1d"]), ["first", "second", "-", "a", "b"]);
+    run(&machine, &["send", "r", "-"], b"piped\n");
+    assert!(says(&run(&machine, &["send", "r", "--nick", "CI", "a"], b""), "you still appear as"));
+    run(&machine, &["send", "r", "-", "--lines"], b"b\n");
+    assert_eq!(texts(&machine, &["history", "r", "--since", "1d"]), ["first", "second", "piped", "a", "b"]);
     run(&machine, &["send", "r", "--lines"], "x\n".repeat(45).as_bytes());
     assert!(!says(&run(&machine, &["history", "r"], b""), "only the newest"));
     run(&machine, &["send", "r", "51st"], b"");
@@ -237,4 +237,15 @@ fn line_mode_notes_a_new_name_and_a_new_topic() {
     bob.send("/topic lunch");
     let told = ann.wait_told("set the topic: lunch", PATIENCE);
     assert!(told.contains("general: robert"), "{told}");
+}
+
+#[test]
+fn nick_of_a_command_renames_nobody() {
+    let ann = Machine::loopback().chat("default").options(["--linger", "0"]);
+    let nick_of_post = |nick: &str| command::run(&ann, &["send", "general", "hello", "--nick", nick])[0]["nick"].clone();
+    assert_eq!(nick_of_post("ann"), "ann", "a profile without a name takes it");
+    assert_eq!(nick_of_post("cron"), "ann");
+    let chat = ann.clone().room("general").start();
+    assert_eq!(nick_of_post("cron"), "ann");
+    assert_eq!(chat.say_and_wait("still me").nick, "ann");
 }

@@ -3,6 +3,7 @@
 mod direct;
 mod disappearing;
 mod invitations;
+mod publishing;
 mod removal;
 mod rooms;
 mod screen;
@@ -11,7 +12,6 @@ mod storage;
 mod switching;
 mod traces;
 mod typos;
-mod warnings;
 
 /// Returns an invitation with another last letter.
 fn with_typo(invitation: &str) -> String {

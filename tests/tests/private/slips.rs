@@ -1,5 +1,4 @@
-//! One table of slips, against every front end. A person is stopped before anything is sent. A script is warned, and its
-//! message is sent.
+//! One table of slips, against every front end. A person is asked, a script is refused, and nothing is sent.
 
 use distchat_tests::{
     Key, Launch, Machine,
@@ -33,11 +32,11 @@ struct Slip {
     /// A part of what a chat asks.
     question: &'static str,
     /// A part of what a script is told, and a person in a shell.
-    warning: &'static str,
+    doubt: &'static str,
 }
 
-fn text(room: &'static str, line: String, question: &'static str, warning: &'static str) -> Slip {
-    Slip { room, send: (room, line.clone()), line, question, warning }
+fn text(room: &'static str, line: String, question: &'static str, doubt: &'static str) -> Slip {
+    Slip { room, send: (room, line.clone()), line, question, doubt }
 }
 
 /// Returns Ann's profile, and the slips that she makes.
@@ -62,14 +61,14 @@ fn slips(machine: &Machine) -> (Launch, Vec<Slip>) {
         text(PUBLIC, to_team, "an invitation to the team acme", "an invitation"),
         text(PUBLIC, relay_address, "a relay's secret address", "a relay's address"),
         text(PUBLIC, link_code, "the code that links a device", "the code that links a device"),
-        text(PUBLIC, "/dm/bob between us".to_owned(), "This is not a command", "this is not a command"),
+        text(PUBLIC, "/dm/bob between us".to_owned(), "This is not a command", "is not a command"),
         text(OLD, "still here?".to_owned(), "to a new room", "to a new room"),
         Slip {
             room: PUBLIC,
             line: format!("/join {NAMESAKE}"),
             send: (NAMESAKE, "between us".to_owned()),
             question: "team is a public room",
-            warning: "team is a public room",
+            doubt: "team is a public room",
         },
     ];
     (ann.launch().clone().options(["--linger", "0"]), slips)
@@ -109,11 +108,6 @@ fn line_mode_holds_a_typed_line_back() {
     for (index, slip) in slips.iter().enumerate() {
         enter(&chat, &format!("/join {}", slip.room));
         enter(&chat, &slip.line);
-        // A namesake is opened with a notice, since a script on a terminal may rely on that.
-        if slip.line.starts_with("/join") {
-            chat.wait_text(slip.warning);
-            continue;
-        }
         let refusal = format!("line {} was not sent", 2 * index + 2);
         chat.wait("the refusal", |screen| {
             screen.rows().iter().any(|row| row.contains(&refusal) && row.contains(slip.question))
@@ -142,17 +136,18 @@ fn page_asks() {
 }
 
 #[test]
-fn script_is_warned_of_a_command_on_a_later_line() {
+fn script_is_refused_a_command_on_a_later_line() {
     let ann = Machine::loopback().chat("ann").options(["--linger", "0"]);
-    assert_has(&run_plain(&ann, &["send", PUBLIC, "lunch?\n/msg bob between us"], "", 0), "this is not a command");
+    assert_has(&run_plain(&ann, &["send", PUBLIC, "lunch?\n/msg bob between us"], "", 2), "this is not a command");
 }
 
 #[test]
 fn shell_asks_a_person() {
     let (ann, slips) = slips(&Machine::loopback());
-    for Slip { send: (room, text), warning, .. } in &slips {
+    // The node refuses a post in the old room, so there is nothing to ask.
+    for Slip { send: (room, text), doubt, .. } in slips.iter().filter(|slip| slip.room != OLD) {
         let shell = start_as_job(&ann, r#""$@""#, &["send", room, text]);
-        assert_has(&shell.wait_text("[y/N]").to_string(), warning);
+        assert_has(&shell.wait_text("[y/N]").to_string(), doubt);
         enter(&shell, "n");
         assert_has(&shell.wait_text("code 2").to_string(), "nothing was sent");
     }
@@ -160,22 +155,37 @@ fn shell_asks_a_person() {
 }
 
 #[test]
-fn script_in_a_shell_is_warned() {
+#[ignore = "slow"]
+fn silence_means_no() {
+    let ann = Machine::loopback().chat("ann").options(["--linger", "0"]);
+    run(&ann, &["send", PUBLIC, "hello"]);
+    let shell = start_as_job(&ann, r#""$@""#, &["send", PUBLIC, "/msg bob between us"]);
+    assert_has(&shell.wait_text("code 2").to_string(), "no key was pressed");
+    assert_eq!(texts(&ann, PUBLIC), ["hello"]);
+}
+
+#[test]
+fn script_in_a_shell_is_refused_without_yes() {
     let (ann, slips) = slips(&Machine::loopback());
-    for Slip { send: (room, text), warning, .. } in &slips {
-        assert_has(&run_plain(&ann, &["send", room, text], "", 0), warning);
+    for Slip { send: (room, text), doubt, .. } in &slips {
+        assert_has(&run_plain(&ann, &["send", room, text], "", 2), doubt);
+    }
+    assert_nothing_sent(&ann, &slips);
+    for Slip { send: (room, text), .. } in slips.iter().filter(|slip| slip.room != OLD) {
+        run(&ann, &["send", room, text, "--yes"]);
         assert!(texts(&ann, room).contains(text), "{text} was not sent");
     }
 }
 
 #[test]
-fn script_in_line_mode_is_warned() {
+fn script_in_line_mode_is_refused() {
     let (ann, slips) = slips(&Machine::loopback());
-    for Slip { room, line, send: (destination, text), warning, .. } in &slips {
+    for Slip { room, line, send: (_, text), doubt, .. } in &slips {
         let lines = if line == text { format!("{line}\n") } else { format!("{line}\n{text}\n") };
         let finished = ann.clone().without_rooms().room(room).run(lines.as_bytes());
-        assert_eq!(finished.code, Some(0), "{finished:?}");
-        assert_has(&finished.stderr.concat(), warning);
-        assert!(texts(&ann, destination).contains(text), "{text} was not sent");
+        assert_ne!(finished.code, Some(0), "{finished:?}");
+        assert_has(&finished.stdout.concat(), doubt);
     }
+    assert_nothing_sent(&ann, &slips);
+    assert!(!texts(&ann, PUBLIC).contains(&"between us".to_owned()));
 }

@@ -24,7 +24,7 @@ const PATIENCE_ALONE: Duration = Duration::from_secs(20);
 pub(super) enum Kind {
     /// A rightful reader lacks a text, and was not told.
     Missing,
-    /// Somebody else has it, and the writer was not warned.
+    /// Somebody else has it.
     Leaked,
     /// Two ways to read disagree.
     Disagreement,
@@ -202,7 +202,9 @@ impl<'a> Look<'a> {
         let is_here = self.view.shown.contains(&word) || self.view.on_disk.contains(&word);
         let is_thief = self.player.model.computers[&self.computer].stolen_at.is_some();
         let is_named = names_as_reader(&self.player.sent[&word].warnings, self.computer.owner.name());
-        let was_warned = since.is_some() && is_named && !is_thief;
+        // Only a team's private room still takes a post that it knows the wrong person to read.
+        let is_private_team_room = matches!(post.room, Room::Team(number) if self.player.model.rooms[&number].stays.is_some());
+        let was_warned = is_private_team_room && since.is_some() && is_named && !is_thief;
         if is_here && !was_warned {
             self.report(Kind::Leaked, Breach::Leaked { post, since }, &format!("has {post:?}"));
         }

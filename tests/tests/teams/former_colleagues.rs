@@ -1,43 +1,109 @@
-//! Cy has left `acme`: a namesake is not mistaken for Cy, and whoever still writes to Cy is told.
+//! Cy has left `acme`, perhaps with a stolen laptop. Nothing reaches Cy by mistake, and nobody is mistaken for Cy.
 
 use distchat_tests::{
-    Chat, Key, Machine, PATIENCE,
+    Chat, Machine,
     helpers::{
-        command::{self, assert_has, first_of_kind, run, run_plain},
-        private,
+        command::{assert_has, first_of_kind, run, run_plain, texts},
+        private::create_private_team,
         screen::{answer, enter, sit, wait_room},
-        shell,
         team::{create_team, invite},
-        wait::{self, ask_until, greet, wait_event},
+        wait::{ask_until, eventually, greet, wait_event},
+        webhook::{add_hook, expect_answer, post_text},
     },
     is,
 };
-use serde_json::Value;
 
 const LEFT: &str = "has left the team acme";
 
-/// Runs a command with `--json`. Returns its objects, and whether stderr says that somebody has left.
-fn run_json(chat: &Chat, command: &[&str]) -> (Vec<Value>, bool) {
-    let ran = chat.launch().clone().without_rooms().options(command).run(b"");
-    assert_eq!(ran.code, Some(0), "{ran:?}");
-    let objects = ran.stdout.iter().map(|line| serde_json::from_str(line).unwrap()).collect();
-    (objects, ran.stderr.iter().any(|line| line.contains(LEFT)))
+#[track_caller]
+fn refusal(chat: &Chat, command: &[&str]) -> String {
+    run_plain(chat.launch(), command, "", 2)
 }
 
-fn count(chat: &Chat, kind: &str) -> usize {
-    chat.events().iter().filter(|event| is(event, kind)).count()
+fn wait_members(chat: &Chat, count: usize) {
+    ask_until(chat, "/team members acme", "team_members", |list| list["members"].as_array().unwrap().len() == count);
+}
+
+#[test]
+fn removed_colleague_gets_nothing_by_name() {
+    let machine = Machine::loopback();
+    let [ann, cy] = ["ann", "cy"].map(|name| machine.chat(name).start());
+    create_team(&[&ann, &cy], "");
+    run(ann.launch(), &["send", "dm/cy", "welcome"]);
+    run(ann.launch(), &["private", "board"]);
+    let hook = add_hook(ann.launch(), "dm/cy", "ci");
+    ann.ask("/team remove acme cy --yes", "team_removed");
+
+    for command in [
+        &["send", "dm/cy", "secret"][..],
+        &["send", "dm/cy", "secret", "--yes"],
+        &["share", "dm/cy", "--as", "secret"],
+        &["invite", "p/board", "cy"],
+        &["invite", "p/board", "dm/cy"],
+        &["team", "invite", "acme", "@Cy"],
+    ] {
+        assert_has(&refusal(&ann, command), LEFT);
+    }
+    assert_eq!(ann.ask("/msg cy secret", "error")["code"], "wrong-reader");
+    let piped = ann.launch().clone().without_rooms().room("dm/cy").run(b"secret\n");
+    assert_eq!(piped.code, Some(2), "{piped:?}");
+    expect_answer(&hook, "secret", "503", LEFT);
+
+    // The key holds for one command.
+    let key = &cy.author()[..8];
+    run(ann.launch(), &["send", &format!("dm/{key}"), "farewell"]);
+    cy.wait_text("farewell");
+    assert_has(&refusal(&ann, &["send", "dm/cy", "secret"]), key);
+    expect_answer(&hook, "secret", "503", LEFT);
+    assert_eq!(texts(ann.launch(), "dm/cy"), ["welcome", "farewell"]);
+    assert!(!cy.events().iter().any(|event| is(event, "invited")));
+
+    run(ann.launch(), &["invite", "p/board", key]);
+    assert_eq!(wait_event(&cy, "invited")["label"], "board");
+    run(ann.launch(), &["send", "p/board", "you were invited on purpose"]);
+
+    run(ann.launch(), &["dismiss", "dm/cy"]);
+    run(ann.launch(), &["send", "dm/cy", "stay in touch"]);
+    cy.wait_text("stay in touch");
+    post_text(&hook, "the build is green");
 }
 
 #[test]
 #[ignore = "slow"]
-fn name_of_a_removed_member_and_a_new_one_invites_neither() {
+fn second_removal_outlasts_the_dismissal_of_the_first() {
     let machine = Machine::loopback();
-    let [mut ann, old] = ["ann", "cy"].map(|name| machine.chat(name).start());
+    let [ann, cy] = ["ann", "cy"].map(|name| machine.chat(name).start());
+    create_team(&[&ann, &cy], "");
+    ann.ask("/team remove acme cy --yes", "team_removed");
+    run(ann.launch(), &["dismiss", "dm/cy"]);
+    eventually("cy is back", || {
+        cy.launch().clone().without_rooms().options(["accept", &invite(&ann)]).run(b"");
+        run(ann.launch(), &["team", "members", "acme"])[0]["members"].as_array().unwrap().len() == 2
+    });
+    ann.ask("/team remove acme cy --yes", "team_removed");
+    assert_has(&refusal(&ann, &["send", "dm/cy", "secret"]), LEFT);
+}
+
+#[test]
+#[ignore = "slow"]
+fn command_hears_of_a_removal_before_it_writes() {
+    let machine = Machine::loopback();
+    let [ann, mut bob, cy] = ["ann", "bob", "cy"].map(|name| machine.chat(name).start());
+    create_team(&[&ann, &bob, &cy], "");
+    bob.stop();
+    ann.ask("/team remove acme cy --yes", "team_removed");
+    assert_has(&refusal(&bob, &["send", "dm/cy", "secret"]), LEFT);
+}
+
+#[test]
+#[ignore = "slow"]
+fn name_of_a_former_and_a_present_colleague_is_ambiguous() {
+    let machine = Machine::loopback();
+    let [ann, old] = ["ann", "cy"].map(|name| machine.chat(name).room("lobby").start());
     create_team(&[&ann, &old], "");
     run(ann.launch(), &["send", "dm/cy", "welcome"]);
-    old.wait_text("welcome");
 
-    // A stranger cannot make the name ambiguous.
+    // A stranger cannot make a colleague's name ambiguous.
     let new = machine.chat("hired").nick("cy").room("lobby").start();
     ann.send("/join lobby");
     greet(&[&ann, &new]);
@@ -48,92 +114,47 @@ fn name_of_a_removed_member_and_a_new_one_invites_neither() {
     new.ask(&format!("/accept {}", invite(&ann)), "joined");
     ann.ask("/team create hr", "joined");
     ann.ask("/private salaries", "joined");
-    for command in [&["team", "invite", "hr", "cy"][..], &["invite", "p/salaries", "@Cy"]] {
-        let refusal = run_plain(ann.launch(), command, "", 2);
+    run(ann.launch(), &["dismiss", "dm/cy"]);
+    for command in [&["team", "invite", "hr", "cy"][..], &["invite", "p/salaries", "@Cy"], &["send", "dm/cy", "x"]] {
+        let refusal = refusal(&ann, command);
         assert_has(&refusal, &format!("cy ({}) {LEFT}", &old.author()[..8]));
         assert_has(&refusal, &format!("cy ({}) is a member of acme", &new.author()[..8]));
     }
     assert_eq!(ann.ask("/invite cy", "error")["code"], "ambiguous-person");
     assert!(ann.ask("/team invitations hr", "team_invitations")["invitations"].as_array().unwrap().is_empty());
 
-    // Among the members, the name is clear. `dm/cy` stays the person who has left.
+    // Among the members, the name is clear. The conversation stays readable.
     ann.ask("/team admin acme dm/cy", "error");
     ann.ask("/team admin acme cy", "team_changed");
-    let said = run_plain(ann.launch(), &["send", "dm/cy", "farewell"], "", 0);
-    assert!(!said.contains("rebind"), "{said}");
-    old.wait_text("farewell");
-
-    let (by_key, is_warned) = run_json(&ann, &["team", "invite", "hr", &new.author()[..8]]);
+    assert_eq!(texts(ann.launch(), "dm/cy"), ["welcome"]);
+    let by_key = run(ann.launch(), &["team", "invite", "hr", &new.author()[..8]]);
     assert_eq!(first_of_kind(&by_key, "team_invitation_sent")["to"], new.author());
-    assert!(!is_warned);
-    let (on_purpose, is_warned) = run_json(&ann, &["invite", "p/salaries", "dm/cy"]);
-    assert_eq!(first_of_kind(&on_purpose, "invitation_sent")["to"], old.author());
-    assert!(is_warned);
-
-    // A person is asked before they write.
-    let shell = shell::start_as_job(ann.launch(), shell::EXEC, &["send", "dm/cy", "salary"]);
-    shell.wait_text("send it to the one who has left?");
-    shell.type_text("n");
-    shell.key(Key::Enter);
-    shell.wait_text("nothing was sent");
-    ann.stop();
-    let screen = sit(machine.chat("ann").room("general"), (200, 30));
-    enter(&screen, "/msg cy on purpose");
-    answer(&screen, "send it to the one who has left");
-    old.wait_text("on purpose");
 }
 
 #[test]
-#[ignore = "slow"]
-fn name_of_a_removed_member_is_refused_before_the_new_one_has_joined() {
+fn visitor_does_not_pass_for_a_colleague_by_a_part_of_the_name() {
     let machine = Machine::loopback();
-    let [ann, old] = ["ann", "cy"].map(|name| machine.chat(name).start());
-    create_team(&[&ann, &old], "");
-    run(ann.launch(), &["send", "dm/cy", "welcome"]);
-    ann.ask("/team remove acme cy --yes", "team_removed");
-    ann.ask("/team create hr", "joined");
-    let by_name = ["team", "invite", "hr", "cy"];
+    let ann = machine.chat("ann").room("lobby").start();
+    let visitor = machine.chat("visitor").nick("b").room("lobby").start();
+    greet(&[&ann, &visitor]);
+    let colleague = machine.chat("miller").nick("B Miller").start();
+    create_team(&[&ann, &colleague], "");
+    run(visitor.launch(), &["send", "dm/ann", "hello"]);
+    ann.wait_text("hello");
+    run(ann.launch(), &["private", "board"]);
 
-    // No namesake is known yet, so a person is asked. They do not answer.
-    let shell = shell::start_as_job(ann.launch(), shell::EXEC, &by_name);
-    shell.wait_text("invite them anyway?");
-    let screen = shell.wait_text("code 2");
-    assert!(screen.contains("nobody was invited"), "{screen}");
-    assert!(!screen.contains("--yes"), "{screen}");
-
-    let assert_refused = |newcomer: &str, fact: &str| {
-        let refusal = run_plain(ann.launch(), &by_name, "", 2);
-        assert_has(&refusal, &format!("cy ({}) {LEFT}", &old.author()[..8]));
-        let description = refusal.split("; ").find(|part| part.contains(&newcomer[..8])).expect(&refusal);
-        assert_has(description, fact);
-    };
-    let nameless = machine.chat("default");
-    run(&nameless, &["accept", &invite(&ann)]);
-    ask_until(&ann, "/team members acme", "team_members", |list| list["members"].as_array().unwrap().len() == 2);
-    assert_refused(&command::author(&nameless), "is a member of acme");
-
-    let invited = command::author(&machine.chat("invited"));
-    ann.ask(&format!("/team invite acme {invited}"), "team_invitation_sent");
-    assert_refused(&invited, "is invited to acme");
-
-    let new = machine.chat("hired").nick("cy").room("lobby").start();
-    new.send(&format!("/join dm/{}", ann.author()));
-    new.say("my first day");
-    ann.wait_for("the request", PATIENCE, |event| is(event, "request") && event["author"] == new.author());
-    ann.send(&format!("/join dm/{}", new.author()));
-    let conversation = wait::room_of(&ann, "my first day");
-    wait::settle(&[&ann]);
-    assert_refused(&new.author(), &format!("is {conversation} in your direct messages"));
-
-    private::create_private_team(&[&ann, &new]);
-    greet(&[&ann, &new]);
-    assert_refused(&new.author(), "is in the room p/team");
-    assert!(ann.ask("/team invitations hr", "team_invitations")["invitations"].as_array().unwrap().is_empty());
+    for command in [&["send", "dm/b", "secret"][..], &["invite", "p/board", "b"]] {
+        let refusal = refusal(&ann, command);
+        assert_has(&refusal, &format!("B Miller ({})", &colleague.author()[..8]));
+        assert_has(&refusal, &format!("b ({})", &visitor.author()[..8]));
+    }
+    run(ann.launch(), &["send", "dm/b-miller", "secret"]);
+    colleague.wait_text("secret");
 }
 
 #[test]
 #[ignore = "slow"]
-fn invitation_to_a_team_that_somebody_is_still_in_leaves_their_name_clear() {
+fn colleague_of_another_team_returns_only_by_key() {
     let machine = Machine::loopback();
     let [ann, cy] = ["ann", "cy"].map(|name| machine.chat(name).start());
     create_team(&[&ann, &cy], "");
@@ -142,64 +163,44 @@ fn invitation_to_a_team_that_somebody_is_still_in_leaves_their_name_clear() {
     run(cy.launch(), &["accept", to_hr["invitation"].as_str().unwrap()]);
     ann.ask("/team remove hr cy --yes", "team_removed");
 
-    let nameless = command::author(&machine.chat("invited"));
-    ann.ask(&format!("/team invite acme {nameless}"), "team_invitation_sent");
     run(ann.launch(), &["private", "deal"]);
-    let said = run_plain(ann.launch(), &["invite", "p/deal", "cy"], "", 0);
-    assert_has(&said, "has left the team hr");
+    run(ann.launch(), &["invite", "p/deal", "cy"]);
+    run(ann.launch(), &["send", "dm/cy", "we are still colleagues"]);
+    assert_has(&refusal(&ann, &["team", "invite", "hr", "cy"]), "has left the team hr");
+    run(ann.launch(), &["team", "invite", "hr", &cy.author()]);
 }
 
 #[test]
 #[ignore = "slow"]
-fn writer_is_told_that_a_reader_has_left_the_team() {
+fn private_room_with_a_former_colleague_takes_no_post() {
     let machine = Machine::loopback();
     let [ann, mut bob, cy] = ["ann", "bob", "cy"].map(|name| machine.chat(name).start());
     create_team(&[&ann, &bob, &cy], "");
-    private::create_private_team(&[&bob, &cy]);
-    cy.say("in the private room");
-    bob.wait_text("in the private room");
-    assert!(!run_plain(bob.launch(), &["send", "dm/cy", "hello"], "", 0).contains(LEFT));
-
+    create_private_team(&[&bob, &ann, &cy]);
+    greet(&[&bob, &ann, &cy]);
     ann.ask("/team remove acme cy --yes", "team_removed");
-    ask_until(&bob, "/team members acme", "team_members", |list| list["members"].as_array().unwrap().len() == 2);
+    wait_members(&bob, 2);
 
-    for room in ["dm/cy", "p/team", &format!("dm/{}", cy.author())] {
-        let sent = bob.launch().clone().without_rooms().plain().options(["send", room, "plans"]).run(b"");
-        assert_eq!(sent.code, Some(0), "{sent:?}");
-        assert_has(&sent.stderr.join("\n"), LEFT);
-    }
-    for command in [&["send", "p/team", "more plans"][..], &["contacts"]] {
-        let (objects, is_warned) = run_json(&bob, command);
-        assert_eq!(objects.len(), 1, "{objects:?}");
-        assert!(is_warned);
-    }
-    cy.wait_text("more plans");
-    let streamed = run_plain(bob.launch(), &["send", "dm/cy", "--lines"], "one\ntwo\n", 0);
-    assert_eq!(streamed.matches(LEFT).count(), 1, "{streamed}");
+    assert_has(&refusal(&bob, &["send", "p/team", "plans"]), LEFT);
+    assert_has(&run_plain(bob.launch(), &["send", "p/team", "--lines"], "plans\n", 2), LEFT);
     assert_has(&run_plain(bob.launch(), &["contacts"], "", 0), LEFT);
-    assert!(!run_plain(bob.launch(), &["send", "dm/ann", "plans"], "", 0).contains(LEFT));
 
-    // A script that was running before the removal is warned once for each room.
-    bob.say("first");
-    bob.wait_told("but can still read p/team", PATIENCE);
-    bob.say_and_wait("second");
-    bob.send("/msg cy third");
-    bob.wait_told("but still gets your direct messages", PATIENCE);
-    assert_eq!(bob.stderr().join("\n").matches(LEFT).count(), 2);
+    // A new room does not take a former colleague along.
+    let moved = run(bob.launch(), &["move", "p/team", "team", "--yes"]);
+    assert_eq!(first_of_kind(&moved, "excluded")["members"][0]["reason"], "left_team");
+    assert_eq!(first_of_kind(&moved, "moved")["members"].as_array().unwrap().len(), 1);
+    run(bob.launch(), &["send", "p/team", "without cy"]);
+    assert!(!texts(bob.launch(), "p/team-old").contains(&"plans".to_owned()));
 
-    run(bob.launch(), &["remove", "p/team", "cy", "--yes"]);
-    assert!(!run_plain(bob.launch(), &["send", "p/team", "alone"], "", 0).contains(LEFT));
-
-    // A person sees it before they write, and is asked before they invite.
+    // A person is asked.
     bob.stop();
     let screen = sit(machine.chat("bob").room("general"), (200, 30));
     enter(&screen, "/join dm/cy");
-    screen.wait_text("cy has left the team acme, but can still read this");
-    enter(&screen, "/private board");
-    wait_room(&screen, "p/board");
-    enter(&screen, "/invite cy");
-    screen.wait_text("invite them anyway");
-    assert_eq!(count(&cy, "invited"), 0);
-    answer(&screen, "invite them anyway");
-    assert_eq!(wait_event(&cy, "invited")["label"], "board");
+    wait_room(&screen, "cy");
+    screen.wait_text("has left the team acme, but can still read this");
+    enter(&screen, "on purpose");
+    answer(&screen, "let them read what I write here");
+    screen.wait_text("again");
+    enter(&screen, "");
+    cy.wait_text("on purpose");
 }

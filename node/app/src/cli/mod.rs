@@ -390,13 +390,15 @@ fn builder(args: &Args) -> Builder {
 
 /// Returns the library's configuration.
 fn config(args: &Args) -> Config {
+    // Such a command uses the name itself, once it has seen that the user has none.
+    let is_nick_of_post = args.nick_is_for_this_run && args.verb.as_ref().is_some_and(Verb::posts);
     Config {
         profile: args.name.clone(),
         data_dir: args.data_dir.clone(),
         room_limit: args.room_limit,
         run_dir: args.run_dir.clone(),
         memory: args.memory,
-        nick: args.nick.clone(),
+        nick: if is_nick_of_post { None } else { args.nick.clone() },
         listen: args.listen.clone(),
         connect: args.connect.clone(),
         mdns: !args.no_mdns,

@@ -78,11 +78,13 @@ impl Destination {
         // Line mode takes no answer, so a question ends a command as an error does.
         let has_failed =
             outcome.reports.iter().any(|report| matches!(report, Report::Error { .. } | Report::Question(_)));
+        let is_held_back = |report: &Report| matches!(report, Report::Error { code, .. } if code == "held-back");
+        let has_refused_join = outcome.reports.iter().any(is_held_back);
         if let Some(entered) = &outcome.entered {
             self.unchosen.take_if(|(room, _)| room == entered);
             self.has_failed_to_enter = false;
             self.refused_join = None;
-        } else if (self.is_entering && has_failed) || outcome.reports.iter().any(offers_group) {
+        } else if (self.is_entering && has_failed) || has_refused_join || outcome.reports.iter().any(offers_group) {
             self.has_failed_to_enter = true;
         }
         self.is_entering = false;
@@ -97,7 +99,7 @@ impl Destination {
                 self.moves.insert(moved.room.clone(), alert);
             }
             Report::Private(PrivateReport::Replaced { room, .. } | PrivateReport::Dismissed(room)) => {
-                self.forget_move(room);
+                self.moves.remove(room);
             }
             _ => {}
         }
@@ -106,9 +108,5 @@ impl Destination {
     /// Returns the alert that others have moved on from the current room.
     pub(super) fn moved(&self) -> Option<&Alert> {
         self.moves.get(self.room.as_ref()?)
-    }
-
-    pub(super) fn forget_move(&mut self, room: &RoomName) {
-        self.moves.remove(room);
     }
 }

@@ -315,7 +315,6 @@ impl Session {
         }
         match verdict {
             Verdict::GoOn => {}
-            Verdict::Warn(warnings) => self.warn(warnings, command),
             Verdict::Ask(question) => return self.refuse_unconfirmed(&question),
             Verdict::Refuse(problem) => {
                 if matches!(command, Some(Command::Join(_))) {
@@ -360,18 +359,6 @@ impl Session {
             room_of_meant_message: self.latest.as_ref().and_then(|latest| latest.room_meant_by(line, command)),
         };
         review(Entry::Line { line, command }, &facts, self.outbox.policy())
-    }
-
-    fn warn(&mut self, warnings: Vec<String>, command: Option<&Command>) {
-        for warning in warnings {
-            self.printer.say(&Report::Notice(warning));
-        }
-        // A script is warned of a move only before its first line for the old room.
-        if command.is_some_and(Command::is_for_readers)
-            && let Some(room) = self.destination.room().cloned()
-        {
-            self.destination.forget_move(&room);
-        }
     }
 
     fn post_text(&mut self, room: Option<RoomName>, text: String) {
@@ -575,7 +562,7 @@ impl Session {
                         }
                     }
                 }
-                Finished::Readers(notices) | Finished::Mentions(notices) => {
+                Finished::Mentions(notices) => {
                     for notice in notices {
                         self.printer.say(&Report::Notice(notice));
                     }

@@ -22,7 +22,6 @@ use crate::execute::{self, ExecutionContext, Outcome, profile};
 use crate::features::files::deposit;
 use crate::features::files::report::FileReport;
 use crate::features::handover;
-use crate::features::private::former::ReaderChecks;
 use crate::features::team::mentions::MentionChecks;
 use crate::model::command::Command;
 use crate::model::policy::Policy;
@@ -48,8 +47,6 @@ pub enum Finished {
     Transfer(Vec<Report>),
     /// The mentions in earlier posts are checked. There is a notice for each colleague who has missed one.
     Mentions(Vec<String>),
-    /// A room's readers are checked, for a front end without alerts. There is a warning for each former colleague.
-    Readers(Vec<String>),
 }
 
 enum QueuedJob {
@@ -80,7 +77,6 @@ pub struct Outbox {
     /// Whether the running post asks the node something first, so that a later one could overtake it.
     slow_post_runs: bool,
     mentions: MentionChecks,
-    readers: ReaderChecks,
     pub transfers: Transfers,
 }
 
@@ -88,7 +84,6 @@ impl Outbox {
     pub fn new(node: Client, policy: Policy) -> Self {
         Self {
             mentions: MentionChecks::new(node.clone()),
-            readers: ReaderChecks::new(node.clone()),
             node,
             opens_rooms: false,
             policy,
@@ -136,9 +131,7 @@ impl Outbox {
     }
 
     pub fn is_empty(&self) -> bool {
-        // A front end quits once this is true. A script awaits the check of readers, which needs no other computer.
-        let awaits_checks = !self.readers.is_empty() && !self.policy.is_person_in_chat();
-        self.waiting.is_empty() && self.is_idle() && self.transfers.is_empty() && !awaits_checks
+        self.waiting.is_empty() && self.is_idle() && self.transfers.is_empty()
     }
 
     fn is_idle(&self) -> bool {
@@ -173,7 +166,6 @@ impl Outbox {
                 Some(reports) = self.transfers.next(), if !self.transfers.is_empty() => [Finished::Transfer(reports)].into(),
                 Some(finished) = self.running.next() => finished.into(),
                 Some(notices) = self.mentions.next() => [Finished::Mentions(notices)].into(),
-                Some(warnings) = self.readers.next() => [Finished::Readers(warnings)].into(),
                 else => return None,
             };
         }
@@ -183,10 +175,6 @@ impl Outbox {
         }
         if !self.policy.is_person() {
             self.note_posted(&finished);
-        }
-        // A front end with dialogs shows an alert about former colleagues instead.
-        if !self.policy.has_dialogs() {
-            self.queue_reader_check(&finished);
         }
         if matches!(finished, Finished::Post { .. }) {
             self.started_posts -= 1;
@@ -234,26 +222,6 @@ impl Outbox {
             Finished::Post { room, result: Ok(Some(line)), .. } => self.mentions.add(room, line.key),
             Finished::Command { from: Some(room), outcome: Outcome { posted: Some(key), .. } } => {
                 self.mentions.add(room, *key)
-            }
-            _ => {}
-        }
-    }
-
-    /// The check is whether a former colleague can read a room that the user has gone to, or has written in.
-    fn queue_reader_check(&mut self, finished: &Finished) {
-        match finished {
-            Finished::Post { room, result: Ok(_), .. } => self.readers.add(room),
-            Finished::Command { from, outcome } => {
-                let has_switched = outcome.current != *from;
-                let has_acted = outcome.posted.is_some() || outcome.transfer.is_some();
-                if (has_switched || has_acted)
-                    && let Some(current) = &outcome.current
-                {
-                    self.readers.add(current);
-                }
-                if let Some(conversation) = &outcome.written_to {
-                    self.readers.add(conversation);
-                }
             }
             _ => {}
         }
@@ -408,7 +376,7 @@ mod tests {
         }
         let lines = lines.into_iter().filter_map(|finished| match finished {
             Finished::Post { result, .. } => result.unwrap(),
-            Finished::Command { .. } | Finished::Transfer(_) | Finished::Mentions(_) | Finished::Readers(_) => None,
+            Finished::Command { .. } | Finished::Transfer(_) | Finished::Mentions(_) => None,
         });
         let stored = node.room(&room).unwrap().lines(distchat_node::Page::Newest(4 * WINDOW)).await.unwrap();
         assert!(lines.map(|line| line.key).eq(stored.iter().map(|line| line.key)));

@@ -23,13 +23,13 @@ pub fn new_room(room: &RoomName) -> String {
 /// older release knows of none.
 pub async fn of_alerts(node: &Client, room: &RoomName) -> Vec<String> {
     let mut warnings = Vec::new();
-    if let Some(retired) = retired_reader(node, room).await {
+    if let Some(team) = room.team()
+        && let Some(retired) = retired_reader(node, room).await
+    {
         let key = retired.short();
-        let remedy = match room.team() {
-            Some(team) => format!("`distchat team remove {team} {key}` removes it"),
-            None => format!("`distchat remove {room} {key}` removes it"),
-        };
-        warnings.push(format!("the replaced key {key} can still read {room}: {remedy}"));
+        warnings.push(format!(
+            "the replaced key {key} can still read {room}: `distchat team remove {team} {key}` removes it"
+        ));
     }
     if let Some(twins) = titles::twins_of(node, room).await {
         warnings.push(twins.to_string());

@@ -25,9 +25,6 @@ pub struct Policy {
     pub(crate) offers_choices: bool,
     /// Whether a question hides the reports before it.
     pub(crate) question_hides_reports: bool,
-    /// Whether the command for a direct message says that its addressee has left the user's team. Otherwise the outbox
-    /// or the conversation's alert does.
-    pub(crate) message_warns_of_addressee: bool,
 }
 
 /// Whether long work can go on beside the next commands.
@@ -42,7 +39,7 @@ pub(crate) enum Background {
 /// How the user can answer a question.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Asking {
-    /// Not at all: a script feeds a chat. It is told of a doubt, and confirms by repeating a command with `yes`.
+    /// Not at all: a script feeds a chat. A doubtful line is refused. It confirms a command by repeating it with `yes`.
     Never,
     /// A person types in line mode. A question is only printed, and its line is not carried out. The person confirms by
     /// repeating the command with `yes`.
@@ -96,7 +93,6 @@ impl Policy {
         warns_despite_yes: false,
         offers_choices: false,
         question_hides_reports: false,
-        message_warns_of_addressee: false,
     };
 
     /// For the web page.
@@ -105,7 +101,6 @@ impl Policy {
         background: Background::Always,
         offers_choices: true,
         question_hides_reports: true,
-        message_warns_of_addressee: true,
         ..Self::CHAT
     };
 
@@ -131,7 +126,7 @@ impl Policy {
         }
     }
 
-    /// Whether a doubtful command ends with a question instead of a warning.
+    /// Whether a person chats, who is asked about a doubtful command.
     pub fn asks_in_doubt(self) -> bool {
         matches!(self.asking, Asking::InLines | Asking::InDialog)
     }

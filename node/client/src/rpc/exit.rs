@@ -65,7 +65,7 @@ impl From<Problem> for Failure {
             }
             "unknown-person" | "no-invitation" | "nothing-to-change" => NOTHING,
             "file-too-large" | "unreadable" | "file-exists" | "ambiguous-file" | "not-accepted" => USAGE,
-            "in-profile" | "held-back" => USAGE,
+            "in-profile" | "held-back" | "wrong-reader" => USAGE,
             "not-public" | "any-network" | "not-moved" | "not-thinnable" => USAGE,
             "no-such-file" | "no-such-home" | "no-network" => NOTHING,
             "wrong-bytes" | "wrong-size" | "source-changed" => DAMAGED,

@@ -5,7 +5,10 @@
 
 use std::collections::BTreeSet;
 
-use distchat_crdt::{AuthorId, team::Action};
+use distchat_crdt::{
+    AuthorId,
+    team::{Action, EntryId},
+};
 
 use super::{TeamRecord, invitations, report};
 use crate::{
@@ -26,29 +29,20 @@ pub(crate) fn former(account: &Account) -> BTreeSet<AuthorId> {
     own_teams(account).flat_map(|record| record.team().former.keys().copied()).collect()
 }
 
-/// Who has an open invitation to a team of the user in which `absent` is no member.
-pub(crate) fn invited_without(account: &Account, absent: AuthorId, now_ms: u64) -> BTreeSet<AuthorId> {
-    let teams = own_teams(account).filter(|record| record.role(absent).is_none());
-    teams.flat_map(|record| invitees(record, now_ms)).collect()
-}
-
-/// The members who have joined a team of the user without a name, after somebody has left it.
-pub(crate) fn nameless_newcomers(account: &Account, departed: AuthorId) -> BTreeSet<AuthorId> {
-    let mut newcomers = BTreeSet::new();
-    for record in own_teams(account).filter(|record| record.team().former.contains_key(&departed)) {
-        let team = record.team();
-        for entry in team.log.iter().rev() {
-            match entry.action() {
-                Action::Remove(member, _) if *member == departed => break,
-                Action::Leave(_) if entry.author() == departed => break,
-                Action::Join(claim) if claim.nick.is_empty() && team.members.contains_key(&claim.member) => {
-                    newcomers.insert(claim.member);
-                }
-                _ => {}
-            }
-        }
+/// Returns the teams of the user that an author is out of, each with the entry that has ended their membership. A
+/// colleague has none: they read what the user writes in their common team anyway.
+pub(crate) fn departures(account: &Account, author: AuthorId) -> Vec<(String, EntryId)> {
+    if is_colleague(account, author) {
+        return Vec::new();
     }
-    newcomers
+    let mut departures = Vec::new();
+    for record in own_teams(account) {
+        let Some(former) = record.team().former.get(&author) else { continue };
+        // Somebody whose join does not count has no such entry. The team's first one stands in.
+        let entry = former.revocations.last().or(record.team().log.first());
+        departures.extend(entry.map(|entry| (record.alias.clone(), entry.id())));
+    }
+    departures
 }
 
 fn invitees(record: &TeamRecord, now_ms: u64) -> impl Iterator<Item = AuthorId> {

@@ -71,6 +71,7 @@ pub(in crate::account) fn open_moves(account: &Account, observed: &Observed) -> 
             kept: Vec::new(),
             relay: None,
             fresh_room: fresh.map(|fresh| fresh.alias.name()),
+            stops_posts: false,
         };
         moves.push((mark, described));
     }

@@ -85,7 +85,7 @@ impl Route {
         }
         seals.truncate(MAX_SEALS);
 
-        let is_frozen = shared.plan().frozen.contains_key(&room);
+        let is_frozen = shared.plan().has_own_move(room, account.me);
         let sealing = if is_frozen { Sealing::Frozen } else { sealing_of(&account, full_name) };
         let terms = terms_of(shared, &address);
         Some(Self { address, relay, terms, team: full_name.team_id(), sealing, seals })

@@ -2,6 +2,7 @@
 
 pub(crate) mod gap;
 pub(crate) mod relay;
+mod wrong_reader;
 
 use distchat_crdt::{
     AuthorId, Key, RoomName,
@@ -12,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use self::relay::MAX_RELAYS;
+pub use self::wrong_reader::{Objection, WrongReader};
 use super::error::RoomError;
 pub use super::person::{Acquaintance, Person};
 
@@ -123,6 +125,9 @@ pub struct Move {
     /// In a team: the new room, if the user was added to it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fresh_room: Option<RoomName>,
+    /// Whether `room` refuses posts until the user has followed or dismissed this move.
+    #[serde(default)]
+    pub stops_posts: bool,
 }
 
 /// Why a member is not invited to a successor: see [`crate::Node::candidates`].
@@ -140,6 +145,10 @@ pub enum Exclusion {
     Removed,
     /// A guest takes no invitation.
     Guest,
+    /// They have left the user's team, and the user has not dismissed that in this room.
+    LeftTeam,
+    /// Their safety code was wrong, and the user has not dismissed that in this room.
+    FailedVerification,
 }
 
 /// A room that the user has moved on from.
@@ -210,6 +219,9 @@ pub enum PrivateError {
     /// The author has given up their key.
     #[error("the key {} was replaced, and gets no more messages: `rebind` uses that person's new key", .0.short())]
     Retired(AuthorId),
+    /// The name leads to somebody who should get nothing. Only their key means them.
+    #[error("{0}: if you do mean them, give the key {key} instead of the name", key = .0.person.author.short())]
+    WrongReader(Box<WrongReader>),
     /// The conversation's other author is unknown.
     #[error("these direct messages are not yours, or the other person is not known in this profile")]
     ForeignConversation,
@@ -297,6 +309,7 @@ impl PrivateError {
             Self::Key(_) | Self::Guest(_) | Self::NoNamesake { .. } => "bad-key",
             Self::Blocked(_) => "blocked",
             Self::Retired(_) => "retired",
+            Self::WrongReader(_) => "wrong-reader",
             Self::ForeignConversation => "foreign-conversation",
             Self::TooManyRequests => "too-many-requests",
             Self::TooManyMembers => "too-many-members",

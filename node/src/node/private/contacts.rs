@@ -13,7 +13,6 @@ use crate::{
         private::{Contact, Person, PrivateError, Trust},
     },
     node::Node,
-    util::time::now_ms,
 };
 
 impl Node {
@@ -46,24 +45,22 @@ impl Node {
         contact.ok_or_else(|| contacts::unknown(who))
     }
 
-    /// Finds a person for [`Node::invite`] or [`Node::rebind`] like [`Node::contact`], but changes nothing. A nick that is
+    /// Finds the person whom a message or an invitation is for, like [`Node::contact`], but changes nothing. A nick that is
     /// known only from a contact request does not count, because any stranger can choose it.
     ///
-    /// A bound nick is ambiguous if a member of the user's teams has it, too. That of a
-    /// [former colleague](Node::former_colleagues) is ambiguous if anybody else has it, or if somebody whose name is not
-    /// known is invited to a team or has joined since. `dm/NICK` means only the bound key.
+    /// A nick that is bound to a colleague or a contact keeps its meaning. Any other must fit only one person. No nick means
+    /// a [wrong reader](Node::wrong_readers): that takes their key.
     ///
     /// # Errors
-    /// If nobody fits or several do, or the person is blocked or can have no conversation.
+    /// If nobody fits or several do, or the person is a wrong reader, is blocked, or can have no conversation.
     pub async fn find_person(&self, who: &str) -> Result<Person, PrivateError> {
         let (found, people) = self.inner.driver.contacts.look_up(who).await?;
         let account = self.inner.account.read();
-        let person = found.invitable(&account, who, &people, self.inner.account.keys())?;
-        // A retired key has left its teams, too. But inviting it fails anyway, with an error of its own.
-        if !self.inner.shared.retirements.has(&person.author) {
-            contacts::refuse_former_with_namesake(&account, person.author, who, &people, now_ms())?;
+        // Writing to a retired key fails anyway, with an error that says how to use the new one.
+        if !self.inner.shared.retirements.has(&found.author) {
+            found.check_name(&account, who, &people)?;
         }
-        Ok(person)
+        found.recipient(&account, who, &people, self.inner.account.keys())
     }
 
     /// Accepts an author's contact request, or undoes [`Node::block`].

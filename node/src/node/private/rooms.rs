@@ -199,7 +199,7 @@ impl Node {
     /// with its history for good, without accepting.
     ///
     /// # Errors
-    /// If the room is not private, or the author is blocked: then nothing has changed. If the history cannot take the invitation,
+    /// If the room is not private or refuses posts, or the author is blocked: then nothing has changed. If the history cannot take the invitation,
     /// the node sends it once it can, also after a restart.
     pub async fn invite(&self, room: &RoomName, author: AuthorId) -> Result<(), PrivateError> {
         self.await_devices().await;
@@ -209,7 +209,8 @@ impl Node {
             _ => account.private_room(room)?.topic(),
         };
         self.inner.shared.check_unretired(room)?;
-        self.inner.shared.check_unfrozen(room, topic)?;
+        self.inner.shared.check_moves(room, topic)?;
+        self.inner.shared.check_readers(room, topic, Some(author))?;
         if let Some(open) = self.room(room) {
             Box::pin(open.renew_additions()).await.map_err(RoomError::from)?;
         }
@@ -359,7 +360,8 @@ impl Node {
         Overlay::moves(&*self.inner).await
     }
 
-    /// Dismisses the present [moves](Node::moves) of a private room. Their invitations can still be accepted. For an earlier room,
+    /// Dismisses the present [moves](Node::moves) and [wrong readers](Node::wrong_readers) of a private room or a
+    /// conversation, which then takes posts again. Their invitations can still be accepted. For an earlier room,
     /// stops waiting for those who have [not followed](Succession::awaited). In a team's private room, also dismisses
     /// its [former members](crate::PrivateTeamRoom::undismissed).
     ///
@@ -370,7 +372,10 @@ impl Node {
         if account.rooms.find(room).is_some_and(|entry| account.is_unlisted(entry.topic())) {
             return self.teams().dismiss(room).await;
         }
-        let room = account.private_room(room)?.topic();
+        let room = match account.rooms.find(room) {
+            Some(conversation) if conversation.partner.is_some() => conversation.topic(),
+            _ => account.private_room(room)?.topic(),
+        };
         let observed = self.inner.observer.relevant().await?;
         self.inner.driver.upkeep.carry_out(AccountInput::Dismiss(room, observed)).await.map(drop)
     }

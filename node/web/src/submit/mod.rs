@@ -14,7 +14,7 @@ use distchat_client::features::private::secret;
 use distchat_client::features::team::TeamAction;
 use distchat_client::features::team::rooms::TeamRooms;
 use distchat_client::model::command::Command;
-use distchat_client::model::policy::{Asking, Policy};
+use distchat_client::model::policy::Policy;
 use distchat_client::model::question::alert;
 use distchat_client::model::question::{Answer, Question};
 use distchat_client::model::report::Report;
@@ -148,13 +148,9 @@ operations! {
     #[operation("review-caption", Read, page = Guests)]
     fn review_caption(&self, room: RoomName, caption: String) -> Vec<Notice> {
         let teams = self.teams().await;
-        let mut policy = Policy::PAGE;
-        policy.asking = Asking::Never;
-        let warnings = match review(Entry::Text(&caption), &Facts::new(Some(&room), &teams), policy) {
-            Verdict::Warn(warnings) => warnings,
-            Verdict::GoOn | Verdict::Ask(_) | Verdict::Refuse(_) => Vec::new(),
-        };
-        Ok(warnings.iter().map(|warning| teams.read_notice(&escaped(warning))).collect())
+        let verdict = review(Entry::Text(&caption), &Facts::new(Some(&room), &teams), Policy::PAGE);
+        let Verdict::Ask(question) = verdict else { return Ok(Vec::new()) };
+        Ok(vec![teams.read_notice(&escaped(&question.text))])
     }
 }
 
@@ -192,8 +188,8 @@ impl Caller {
         let facts = Facts { open_rooms: &open_rooms, alert: alert.as_ref(), ..Facts::new(room, &teams) };
         let mut question = match review(Entry::Line { line: typed, command }, &facts, Policy::PAGE) {
             Verdict::Ask(question) => question,
-            // Only a front end without dialogs is warned or refused.
-            Verdict::GoOn | Verdict::Warn(_) | Verdict::Refuse(_) => return None,
+            // Only a front end without dialogs is refused.
+            Verdict::GoOn | Verdict::Refuse(_) => return None,
         };
         if self.user.guest().is_some() {
             question.answers.retain(|answer| Some(&answer.command) == command);

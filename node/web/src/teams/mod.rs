@@ -168,7 +168,7 @@ pub(super) async fn list(node: &Client, user: &User) -> Result<Vec<Team>, Proble
     let of_node = node.teams().await?;
     let can_make_backup = matches!(user, User::Owner);
     let at_risk = if can_make_backup { backup::teams_at_risk(node, &of_node).await? } else { Vec::new() };
-    let known_people = former::list(node, None).await;
+    let known_people = former::list(node).await;
     let mut teams = Vec::new();
     for team in of_node {
         let needs_backup = at_risk.contains(&team.name);

@@ -4,6 +4,7 @@ mod devices;
 mod earlier_rooms;
 mod following;
 mod interrupted;
+mod refusing;
 mod retiring;
 
 use distchat_tests::{Launch, helpers::command::whole_history};

@@ -1,16 +1,13 @@
 //! What a command works with: the node, the options, the output, and the user's answers.
 
 use distchat_client::base::stdio::output::OutputClosed;
-use distchat_client::execute::review::target::TargetFacts;
-use distchat_client::execute::review::{Entry, Facts, Verdict, review};
+use distchat_client::execute::review::{Entry, Facts, Verdict, review, target};
 use distchat_client::execute::{self, Outcome, warnings};
-use distchat_client::features::private::{former, secret};
+use distchat_client::features::private::secret;
 use distchat_client::features::team::rooms::TeamRooms;
 use distchat_client::model::command::Command;
-use distchat_client::model::policy::Asking;
 use distchat_client::model::policy::{Policy, WaitPolicy};
-use distchat_client::model::question::Question;
-use distchat_client::model::question::alert;
+use distchat_client::model::question::{Consent, Question};
 use distchat_client::model::report::Report;
 use distchat_client::output::printer::Printer;
 use distchat_client::rpc::Client;
@@ -20,7 +17,7 @@ use tokio::sync::mpsc;
 
 use super::progress::ProgressDisplay;
 use crate::cli::args::Args;
-use crate::cli::terminal::answers::{self, Answers};
+use crate::cli::terminal::answers::Answers;
 
 /// By how many reports a command may be ahead of the reader of its output.
 const MAX_QUEUED_REPORTS: usize = 64;
@@ -173,7 +170,12 @@ impl Context {
             return Ok(());
         }
         let Some(prompt) = &question.prompt else { return Err(Failure::usage("nothing was done".to_owned())) };
-        let advice = if prompt.has_yes_flag { ": answer y, or give --yes" } else { "" };
+        let is_only_for_people = matches!(prompt.consent, Consent::Withheld { .. });
+        let advice = match prompt.has_yes_flag {
+            true if is_only_for_people => ": to do it anyway, give --yes",
+            true => ": answer y, or give --yes",
+            false => "",
+        };
         Err(Failure::usage(format!("{}{advice}", prompt.unchanged)))
     }
 
@@ -204,68 +206,32 @@ impl Context {
         Ok(())
     }
 
-    /// Reviews the rooms that the user has named. `written` is the one that the command changes. `addressed` is where it
-    /// sends a message, if it may ask first.
-    pub(super) async fn review_target(
-        &mut self,
-        named: Vec<RoomName>,
-        written: Option<&RoomName>,
-        addressed: Option<&RoomName>,
-    ) -> Result<(), Failure> {
-        let addressed = addressed.filter(|_| self.has_person());
-        let target = Box::pin(TargetFacts::gather(&self.client, named, written, addressed)).await?;
-        // Everybody hears of a move after the command, when the node knows more. A person is also asked before it.
-        let moved = match addressed.filter(|_| !answers::has_waiting_input()) {
-            Some(room) => Box::pin(alert::of_move_from(&self.client, room)).await,
-            None => None,
-        };
-        let facts = Facts { alert: moved.as_ref(), ..Facts::new(addressed, &self.teams) };
-        let verdict = review(Entry::Target(&target), &facts, self.review_policy(addressed.is_some()));
-        self.follow(verdict).await
+    /// Fails unless the user surely means the readers of a room, or says so when asked.
+    pub(super) async fn review_target(&mut self, room: &RoomName) -> Result<(), Failure> {
+        let Some(doubt) = Box::pin(target::doubt(&self.client, room, self.has_person())).await? else { return Ok(()) };
+        self.review(Entry::Target(&doubt), room).await
     }
 
-    /// Reviews rooms that a command only opens.
-    pub(super) async fn review_rooms(&mut self, named: Vec<RoomName>) -> Result<(), Failure> {
-        self.review_target(named, None, None).await
+    /// Fails unless the user surely means a text for this room, or says so when asked.
+    pub(super) async fn review_text(&mut self, room: &RoomName, text: &str) -> Result<(), Failure> {
+        self.review(Entry::Text(text), room).await
     }
 
-    /// Reviews a text that is about to be sent.
-    pub(super) async fn review_text(&mut self, room: &RoomName, text: &str, may_ask: bool) -> Result<(), Failure> {
-        // A question would take the next of several pasted commands as its answer.
-        let may_ask = may_ask && !answers::has_waiting_input();
-        let verdict = review(Entry::Text(text), &Facts::new(Some(room), &self.teams), self.review_policy(may_ask));
-        self.follow(verdict).await
-    }
-
-    fn review_policy(&self, may_ask: bool) -> Policy {
-        let mut policy = self.policy;
-        if !may_ask {
-            policy.asking = Asking::Never;
+    /// Returns why a text needs `--yes`, for a command that cannot ask.
+    pub(super) fn doubt_about_text(&self, room: &RoomName, text: &str) -> Option<String> {
+        match review(Entry::Text(text), &Facts::new(Some(room), &self.teams), self.policy) {
+            Verdict::GoOn => None,
+            Verdict::Ask(question) => Some(question.text),
+            Verdict::Refuse(problem) => Some(problem.message),
         }
-        policy
     }
 
-    /// Fails unless the command may go on.
-    async fn follow(&mut self, verdict: Verdict) -> Result<(), Failure> {
-        match verdict {
+    async fn review(&mut self, entry: Entry<'_>, room: &RoomName) -> Result<(), Failure> {
+        match review(entry, &Facts::new(Some(room), &self.teams), self.policy) {
             Verdict::GoOn => Ok(()),
-            Verdict::Warn(warnings) => {
-                for warning in warnings {
-                    self.notice(warning).await?;
-                }
-                Ok(())
-            }
             Verdict::Ask(question) => Box::pin(self.confirm(&question)).await,
             Verdict::Refuse(problem) => Err(problem.into()),
         }
-    }
-
-    /// Names the former colleagues who can read a room.
-    pub(super) async fn warn_of_readers(&mut self, room: &RoomName) -> Result<(), Failure> {
-        for warning in former::warnings(&self.client, room).await {
-            self.notice(warning).await?;
-        }
-        Ok(())
     }
 
     /// Says what a chat would show as the alerts of a room.

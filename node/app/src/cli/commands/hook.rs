@@ -17,6 +17,10 @@ use super::{Context, lists_people};
 pub(crate) struct Hook {
     #[command(subcommand)]
     action: Option<HookAction>,
+
+    /// Use the room even if it is a new public one, or an open one that is named like a private one
+    #[arg(short, long, global = true)]
+    yes: bool,
 }
 
 impl Hook {
@@ -26,6 +30,14 @@ impl Hook {
         match &mut self.action {
             Some(HookAction::Add { target, .. } | HookAction::Move { to: target, .. }) => Some(target),
             Some(HookAction::Remove { target: Some(target), .. }) if lists_people(target) => Some(target),
+            _ => None,
+        }
+    }
+
+    /// Returns the room that a webhook is to post in, unless the user has confirmed it with `--yes`.
+    pub(super) fn target_to_confirm(&self) -> Option<&RoomName> {
+        match &self.action {
+            Some(HookAction::Add { target, .. } | HookAction::Move { to: target, .. }) if !self.yes => Some(target),
             _ => None,
         }
     }

@@ -7,8 +7,8 @@ use distchat_client::model::command::{Command, KEY_CHOSEN_LATER, Listing};
 use distchat_client::rpc::exit::Failure;
 use distchat_node::{Post, RoomName};
 
-use super::Context;
 use super::catch_up::CatchUp;
+use super::{Context, send};
 
 #[derive(Clone, Debug, PartialEq, Eq, Subcommand)]
 pub(crate) enum LineVerb {
@@ -21,6 +21,9 @@ pub(crate) enum LineVerb {
         /// The new text, after `--` if it begins with a dash
         #[arg(value_name = "TEXT", required = true)]
         text: Vec<String>,
+        /// Send it even if it has an invitation, a link code or a command; TEXT must then be in quotes
+        #[arg(long)]
+        yes: bool,
     },
     /// Delete your latest message in a room, for everybody
     ///
@@ -68,9 +71,11 @@ impl LineVerb {
     }
 
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
-        if let Self::Edit { line, text } = self {
-            let may_ask = true;
-            context.review_text(&line.target, &text.join(" "), may_ask).await?;
+        if let Self::Edit { line, text, yes } = self {
+            send::check_quoted(text, *yes)?;
+            if !yes {
+                context.review_text(&line.target, &text.join(" ")).await?;
+            }
         }
         context.run(Some(self.room()), self.command()).await
     }
@@ -85,7 +90,7 @@ impl LineVerb {
     /// The key in each post is a placeholder. The command finds the line when it runs, by `--id` or as the latest.
     fn command(&self) -> Command {
         match self {
-            Self::Edit { line, text } => line.change(Post::Edit { to: KEY_CHOSEN_LATER, text: text.join(" ") }),
+            Self::Edit { line, text, .. } => line.change(Post::Edit { to: KEY_CHOSEN_LATER, text: text.join(" ") }),
             Self::Delete(line) => line.change(Post::Retraction { to: KEY_CHOSEN_LATER }),
             Self::Pin(line) => line.change(Post::Pin { to: KEY_CHOSEN_LATER, pinned: true }),
             Self::Unpin(line) => line.change(Post::Pin { to: KEY_CHOSEN_LATER, pinned: false }),

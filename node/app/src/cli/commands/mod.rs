@@ -200,18 +200,6 @@ impl Verb {
         }
     }
 
-    /// Returns the rooms that the user has named for this command.
-    fn named_rooms(&self, context: &Context) -> Vec<RoomName> {
-        let args = &context.args;
-        let mut rooms = Vec::new();
-        rooms.extend(self.resolved_room());
-        let opens_given_rooms = args.rooms_are_given && matches!(self, Self::Daemon | Self::Web(_));
-        if args.rooms_are_typed || opens_given_rooms {
-            rooms.extend(args.rooms.iter().cloned());
-        }
-        rooms
-    }
-
     /// Runs the command. A person sees the titles of private rooms, also in its error.
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
         context.load_titles().await;
@@ -223,8 +211,9 @@ impl Verb {
     async fn run_with_warnings(&self, context: &mut Context) -> Result<(), Failure> {
         let room = self.resolved_room();
         let written_room = if self.writes() { room.as_ref() } else { None };
-        let changed_room = if self.needs_lasting_name() { room.as_ref() } else { written_room };
-        context.review_target(self.named_rooms(context), changed_room, self.target_to_confirm()).await?;
+        if let Some(target) = self.target_to_confirm() {
+            context.review_target(target).await?;
+        }
         Box::pin(self.prepare(context, room.as_ref())).await?;
         let result = Box::pin(self.perform(context)).await;
         if let Some(room) = written_room
@@ -234,14 +223,12 @@ impl Verb {
             warnings::check_membership(&context.client, room).await?;
         }
         let posted_in = match self {
-            // `send --lines` may never end, so its outbox warns while it runs.
             Self::Send(send) if !send.lines => Some(&send.target),
             Self::Share(share) => Some(&share.target),
             Self::Line(_) => written_room,
             _ => None,
         };
         if let Some(room) = posted_in {
-            context.warn_of_readers(room).await?;
             if let Some(why) = Box::pin(groups::explain_new(&context.client, room)).await {
                 context.notice(why).await?;
             }
@@ -273,13 +260,19 @@ impl Verb {
         }
     }
 
-    /// Returns the room that the command posts in, if the user may be asked about it first.
+    /// Returns the room that the command posts in, unless the user has confirmed it with `--yes`.
     fn target_to_confirm(&self) -> Option<&RoomName> {
         match self {
-            Self::Send(send) if send.may_ask() => Some(&send.target),
+            Self::Send(send) if !send.yes => Some(&send.target),
             Self::Share(share) if !share.yes => Some(&share.target),
+            Self::Hook(hook) => hook.target_to_confirm(),
             _ => None,
         }
+    }
+
+    /// Whether the command posts a message, for which a `--nick` must not rename the user.
+    pub(super) fn posts(&self) -> bool {
+        matches!(self, Self::Send(_) | Self::Share(_) | Self::Line(_))
     }
 
     /// Waits for what the command depends on, and reminds the user of an unfinished `retire`.

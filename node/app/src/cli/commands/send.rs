@@ -14,7 +14,7 @@ use distchat_client::rpc::exit::Failure;
 use distchat_node::{Key, MAX_BODY, Message, Post, PostToken, RoomName};
 
 use super::Context;
-use crate::cli::terminal::{answers, stdin};
+use crate::cli::terminal::stdin;
 
 /// Send a message to a room or a person.
 ///
@@ -26,13 +26,18 @@ pub(crate) struct Send {
     #[arg(value_name = "ROOM", value_parser = room_name::parse)]
     pub(super) target: RoomName,
 
-    /// The message, after `--` if it begins with a dash; without it, all of stdin is one message
+    /// The message, after `--` if it begins with a dash; without it, or with `-`, all of stdin is one message
     #[arg(value_name = "TEXT")]
     text: Vec<String>,
 
-    /// Send each non-empty line of stdin as a message; one that is too long is skipped, and the exit code is 2
-    #[arg(long, conflicts_with = "text")]
+    /// Send each non-empty line of stdin as a message; one that is too long or needs --yes is skipped, and the exit code is 2
+    #[arg(long)]
     pub(super) lines: bool,
+
+    /// Send it even if the room is a new public one or may be mistaken for another, or if the text has an invitation, a
+    /// link code or a command; TEXT must then be in quotes
+    #[arg(long)]
+    pub(super) yes: bool,
 
     /// Send only once, even if the command is repeated: 32 hex digits, or the id of the message that you answer; the
     /// same token with another text exits with 2
@@ -50,38 +55,43 @@ pub(crate) struct Send {
 
 impl Send {
     fn reads_stdin(&self) -> bool {
-        self.text.is_empty()
-    }
-
-    /// False if the message is waiting on stdin already: a question would read it as its answer.
-    pub(super) fn may_ask(&self) -> bool {
-        !self.reads_stdin() || !answers::has_waiting_input()
+        self.text.is_empty() || self.text == ["-"]
     }
 
     /// Opens the room before it reads stdin, so that a wrong name is refused before the message is typed.
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+        check_quoted(&self.text, self.yes)?;
+        if self.lines && !self.reads_stdin() {
+            return Err(Failure::usage("--lines reads stdin, so it cannot be used with a TEXT".to_owned()));
+        }
         let execution = execute::ExecutionContext { token: self.token, ..context.execution_in(None) };
         let opened = context.execute(execution.clone(), Command::WriteTo(self.target.clone())).await?;
         // The node's name for a conversation may differ from the typed one.
         let room = opened.current.unwrap_or_else(|| self.target.clone());
         let execution = execute::ExecutionContext { current: Some(room.clone()), ..execution };
-        if self.text == ["-"] {
-            context.notice("the message is a dash: to send stdin, leave out the `-`".to_owned()).await?;
-        }
         let mut skipped = 0;
         let last = if self.lines {
-            send_lines(context, &room, &mut skipped).await?
+            send_lines(context, &room, self.yes, &mut skipped).await?
         } else {
-            let may_ask = self.may_ask();
             let text = if self.reads_stdin() { read_all(context).await? } else { self.text.join(" ") };
-            context.review_text(&room, &text, may_ask).await?;
+            if !self.yes {
+                context.review_text(&room, &text).await?;
+            }
             context.execute(execution.clone(), Command::Post(Post::text(text))).await?.posted
         };
         let delivery =
             DeliveryWait { last, is_new_room: opened.is_new_room, receipts: self.wait, timeout: self.timeout };
         context.execute(execution, Command::Deliver(delivery)).await?;
-        if skipped > 0 { Err(Failure::usage(format!("lines that were too long to send: {skipped}"))) } else { Ok(()) }
+        if skipped > 0 { Err(Failure::usage(format!("lines that were not sent: {skipped}"))) } else { Ok(()) }
     }
+}
+
+/// Refuses a `--yes` that may be a word of the text, as in `apt install --yes jq`.
+pub(super) fn check_quoted(words: &[String], has_yes: bool) -> Result<(), Failure> {
+    if has_yes && words.len() > 1 {
+        return Err(Failure::usage("--yes may be a word of the text: put the text in quotes".to_owned()));
+    }
+    Ok(())
 }
 
 async fn report_posted(
@@ -96,8 +106,13 @@ async fn report_posted(
 }
 
 /// Sends the lines of stdin, and reports each one that is stored. Returns the key of the last stored line. A line that is
-/// too long is counted in `skipped`. Any other failure ends the reading, and is returned once the outbox is empty.
-async fn send_lines(context: &mut Context, room: &RoomName, skipped: &mut u64) -> Result<Option<Key>, Failure> {
+/// too long or doubtful is counted in `skipped`. Any other failure ends the reading, and is returned once the outbox is empty.
+async fn send_lines(
+    context: &mut Context,
+    room: &RoomName,
+    has_yes: bool,
+    skipped: &mut u64,
+) -> Result<Option<Key>, Failure> {
     let mut stdin = stdin(ENDLESS)?;
     let mut outbox = Outbox::new(context.client.clone(), context.policy);
     let mut reading = true;
@@ -117,9 +132,14 @@ async fn send_lines(context: &mut Context, room: &RoomName, skipped: &mut u64) -
                     Some(StdinEvent::Line(line)) if line.is_empty() => {}
                     Some(StdinEvent::Line(line)) => {
                         // The next line of stdin is a message, and cannot be an answer.
-                        let may_ask = false;
-                        context.review_text(room, &line, may_ask).await?;
-                        outbox.post(number, room.clone(), Post::text(line));
+                        let doubt = if has_yes { None } else { context.doubt_about_text(room, &line) };
+                        if let Some(doubt) = doubt {
+                            *skipped += 1;
+                            let message = format!("line {number} was not sent: {doubt}; --yes sends such lines, too");
+                            context.say_if_read(&Report::Error { code: "held-back".into(), message }).await?;
+                        } else {
+                            outbox.post(number, room.clone(), Post::text(line));
+                        }
                     }
                     Some(StdinEvent::NotUtf8) => {
                         if let Err(error) = warn_of_invalid_utf8(context).await {
@@ -156,7 +176,7 @@ async fn send_lines(context: &mut Context, room: &RoomName, skipped: &mut u64) -
                     reading = false;
                     failure.get_or_insert(problem.into());
                 }
-                Finished::Readers(notices) | Finished::Mentions(notices) => {
+                Finished::Mentions(notices) => {
                     for notice in notices {
                         context.notice(notice).await?;
                     }

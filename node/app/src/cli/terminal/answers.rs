@@ -8,7 +8,7 @@ use distchat_client::model::policy::Stdin;
 use distchat_client::model::question::{Consent, Question};
 use distchat_client::rpc::exit::Failure;
 
-/// How long a question that can give up waits for the first key.
+/// How long a question with a time limit waits for the first key.
 const FIRST_KEY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Where the answers to a command's questions come from.
@@ -49,19 +49,14 @@ impl Answers {
         let is_person = self.is_person();
         let is_terminal = self.source != Stdin::Redirected;
         Ok(match prompt.consent {
-            Consent::RequiredInTime { fallback } if is_terminal => {
-                ask_in_time(&prompt.text, fallback, say).await.unwrap_or(false)
-            }
+            Consent::RequiredInTime { fallback } if is_terminal => ask_in_time(&prompt.text, fallback, say).await,
             Consent::Required | Consent::RequiredInTime { .. } => {
                 say(&format!("{} [y/N]", prompt.text));
                 self.read().await?
             }
-            Consent::Assumed { fallback } if is_person => {
-                ask_in_time(&prompt.text, fallback, say).await.unwrap_or(true)
-            }
-            Consent::Assumed { .. } => true,
-            Consent::Withheld { fallback } if is_person => {
-                ask_in_time(&prompt.text, fallback, say).await.unwrap_or(false)
+            // A question would take the next of several pasted commands, or a piped message, as its answer.
+            Consent::Withheld { fallback } if is_person && !has_waiting_input() => {
+                ask_in_time(&prompt.text, fallback, say).await
             }
             Consent::Withheld { .. } => false,
         })
@@ -90,10 +85,10 @@ enum Keystrokes {
     Line,
 }
 
-/// Returns whether the user agrees, or `None` if nobody answers. `fallback` tells the user what happens then.
-async fn ask_in_time(prompt: &str, fallback: &str, mut say: impl FnMut(&str)) -> Option<bool> {
+/// Returns whether the user agrees in time. `fallback` tells the user what happens otherwise.
+async fn ask_in_time(prompt: &str, fallback: &str, mut say: impl FnMut(&str)) -> bool {
     if terminal::is_in_background() {
-        return None;
+        return false;
     }
     let seconds = FIRST_KEY_TIMEOUT.as_secs();
     if terminal::SEES_KEYS {
@@ -106,12 +101,12 @@ async fn ask_in_time(prompt: &str, fallback: &str, mut say: impl FnMut(&str)) ->
     match typed {
         Keystrokes::Nothing => {
             say(&format!("no key was pressed for {seconds} seconds, so {fallback}"));
-            return None;
+            return false;
         }
         Keystrokes::Unfinished => say(&format!("take your time, and type the answer again: {prompt} [y/N]")),
         Keystrokes::Line => {}
     }
-    Some(read_from_terminal().await)
+    read_from_terminal().await
 }
 
 /// Reads one line from the terminal, and returns whether it says yes. It does not read ahead: a message may follow.
@@ -121,7 +116,7 @@ async fn read_from_terminal() -> bool {
 }
 
 /// Whether a line has been entered already.
-pub(crate) fn has_waiting_input() -> bool {
+fn has_waiting_input() -> bool {
     #[cfg(unix)]
     return input::wait_for_stdin(Some(Duration::ZERO));
     #[cfg(not(unix))]

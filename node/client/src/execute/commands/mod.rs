@@ -9,6 +9,7 @@ mod network;
 mod people;
 mod posts;
 mod private;
+mod readers;
 mod reading;
 mod rooms;
 mod run;

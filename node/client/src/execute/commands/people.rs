@@ -87,10 +87,8 @@ pub(super) async fn name_before_meeting(run: &mut Run) -> Result<(), Problem> {
 }
 
 async fn name_in_shell(run: &mut Run) -> Result<(), Problem> {
-    if let Some(nick) = run.context.nick.clone()
-        && run.node().is_attached()
-    {
-        return offer_name(run, nick).await;
+    if run.context.nick.is_some() && run.node().is_attached() {
+        return offer_name(run).await;
     }
     // Only a shell needs this notice: a chat announces the name before the user writes.
     if let Some(login) = name_without_room(run).await? {
@@ -99,26 +97,32 @@ async fn name_in_shell(run: &mut Run) -> Result<(), Problem> {
     Ok(())
 }
 
-/// Passes `--nick` to a node that was started without it. A name that the user has already is not replaced in passing.
-async fn offer_name(run: &mut Run, nick: String) -> Result<(), Problem> {
-    let node = run.node();
-    match own_name(&node).await? {
-        None => {
-            node.change_state(StateChange::Nick(nick)).await?;
-        }
-        Some(name) if name != nick => {
-            run.notice(format!("you still appear as {name}; /nick in the chat changes that")).await
-        }
-        Some(_) => {}
+/// Passes `--nick` to a node that was started without it.
+async fn offer_name(run: &mut Run) -> Result<(), Problem> {
+    if let Some(nick) = nick_for_nameless(run).await? {
+        run.node().change_state(StateChange::Nick(nick)).await?;
     }
     Ok(())
+}
+
+/// Returns the name of `--nick`, unless the user has one: a command renames nobody in passing.
+pub(super) async fn nick_for_nameless(run: &mut Run) -> Result<Option<String>, Problem> {
+    let Some(nick) = run.context.nick.clone() else { return Ok(None) };
+    match own_name(&run.node()).await? {
+        Some(name) if name != nick => {
+            let advice = "/nick in the chat changes that, and `--name PROFILE` gives a script its own identity";
+            run.notice(format!("you still appear as {name}; {advice}")).await;
+            Ok(None)
+        }
+        _ => Ok(Some(nick)),
+    }
 }
 
 /// Returns the name that the user has chosen, or else one that they have posted.
 async fn own_name(node: &Client) -> Result<Option<String>, Problem> {
     let chosen = node.profile_state().await?.nick;
-    let user = node.find_person(node.author().to_string()).await;
-    let posted = user.ok().and_then(|user| user.nick);
+    let user = node.acquaintances(vec![node.author()]).await?.pop();
+    let posted = user.and_then(|user| user.person.nick);
     Ok(chosen.or(posted))
 }
 

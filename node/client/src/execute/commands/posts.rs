@@ -2,23 +2,23 @@
 
 use std::time::Duration;
 
-use distchat_node::{Key, Line, Page, Post, RoomName};
+use distchat_node::{Key, Line, Post, RoomName};
 
 use super::run::Run;
-use super::{people, rooms, unlisted};
+use super::{people, readers, rooms, unlisted};
 use crate::base::clock;
 use crate::base::names::attributed;
 use crate::base::room_kind::RoomKind;
 use crate::base::wording::Wording;
 use crate::execute::profile;
-use crate::execute::target::{self, DefaultTarget, LOOK_BACK};
+use crate::execute::target::{self, DefaultTarget};
 use crate::features::private::via::mailbox;
-use crate::features::private::{PrivateAction, former, secret};
+use crate::features::private::{PrivateAction, people as recipients, secret};
 use crate::features::team::groups::Addressees;
-use crate::features::team::{hiding, mentions, sync};
+use crate::features::team::{hiding, mentions};
 use crate::features::{catch_up, devices};
 use crate::model::command::{Command, KEY_CHOSEN_LATER};
-use crate::model::question::{self, Question, addressee, new_key};
+use crate::model::question::{addressee, new_key};
 use crate::model::report::{COPIES_STAY, Report};
 use crate::rpc::{Client, Problem, Room};
 
@@ -29,51 +29,40 @@ const SHORT_EXCERPT: usize = 40;
 /// How long a computer whose clock was never set waits for a peer, who tells it the time.
 const CLOCK_WAIT: Duration = Duration::from_secs(3);
 
-/// Returns the question before `command`, if the addressee has replaced their key.
-async fn question_of_key(run: &Run, to: &RoomName, command: Command) -> Result<Option<Question>, Problem> {
+/// Returns the conversation that a message is for. Its name must be safe to write to, or be a key.
+async fn conversation_with_recipient(run: &mut Run, typed: &RoomName) -> Result<RoomName, Problem> {
     let node = run.node();
-    if let Some(linger) = run.policy().waiting.for_own_node(&node) {
-        Box::pin(sync::fetch_rosters(&node, to, linger)).await?;
+    if !typed.is_notes() {
+        let recipient = recipients::recipient(&node, typed.as_str()).await?;
+        let key = recipients::gives_key(typed.as_str()).then_some(recipient.author);
+        node.address_key(key).await?;
     }
-    Ok(new_key::before(&node, run.policy(), to, command).await)
+    rooms::conversation(run, typed).await
 }
 
 pub(super) async fn write_to(run: &mut Run, mut name: RoomName) -> Result<(), Problem> {
     let node = run.node();
+    mailbox::look_for(&node, &name).await;
+    Box::pin(readers::catch_up(run, &name)).await?;
     if name.is_conversation() {
-        mailbox::look_for(&node, &name).await;
-        if let Some(question) = question_of_key(run, &name, Command::WriteTo(name.clone())).await? {
+        if let Some(question) = new_key::before(&node, run.policy(), &name, Command::WriteTo(name.clone())).await {
             return run.ask(question).await;
         }
-        name = rooms::conversation(run, &name).await?;
+        name = conversation_with_recipient(run, &name).await?;
     }
     if run.context.token.is_some() && !node.capabilities().tokens {
         let why = "the distchat that is running is an older release, which ignores --token: restart it";
         return Err(Problem::new("node-too-old", why));
     }
     run.outcome.is_new_room = !rooms::is_stored(&node, &name).await?;
-    let room = profile::open_as(&node, &name, run.context.nick.as_deref()).await?;
+    let nick = people::nick_for_nameless(run).await?;
+    profile::open_as(&node, &name, nick.as_deref()).await?;
     if !clock::is_set()
         && let Err(why) = catch_up::wait(&node, &name, CLOCK_WAIT).await
     {
         run.notice(format!("this computer's clock is not set, and {why}")).await;
     }
-    warn_of_new_name(run, room).await?;
     run.outcome.current = Some(name);
-    Ok(())
-}
-
-/// A script's `--nick` renames the whole profile in the room, which its user may not expect.
-async fn warn_of_new_name(run: &mut Run, room: Room) -> Result<(), Problem> {
-    let Some(nick) = run.context.nick.clone() else { return Ok(()) };
-    let room = room.with_earlier(false);
-    let recent = room.lines(Page::Newest(LOOK_BACK)).await?;
-    let latest_own = recent.iter().rfind(|line| line.own);
-    if latest_own.is_none_or(|line| line.nick != nick) {
-        let name = room.name();
-        let advice = "--name PROFILE keeps a script apart";
-        run.notice(format!("this profile is now called {nick} in {name}, also for later messages; {advice}")).await;
-    }
     Ok(())
 }
 
@@ -93,6 +82,9 @@ pub(super) async fn post(run: &mut Run, post: Post) -> Result<(), Problem> {
 pub(super) async fn change_line(run: &mut Run, post: Post, id: Option<String>) -> Result<(), Problem> {
     let node = run.node();
     let room = rooms::visit_stored(run).await?;
+    if matches!(post, Post::Edit { .. }) {
+        Box::pin(readers::catch_up(run, room.name())).await?;
+    }
     // The user's latest message may be from another device.
     if id.is_none() && devices::has_others(&node).await {
         run.policy().waiting.fetch_mail(&node).await;
@@ -209,31 +201,19 @@ async fn address_message(run: &mut Run, to: &RoomName, is_marked: bool, text: St
 async fn try_message(run: &mut Run, to: &RoomName, text: String) -> Result<(), Problem> {
     let node = run.node();
     if let Some(question) = addressee::check(&node, run.context.current.as_ref(), to, &text).await {
-        if run.policy().asks_in_doubt() {
-            return run.ask(question).await;
-        }
-        run.notice(format!("{} It is addressed to {to}.", question.text)).await;
-    }
-    if run.policy().asks_in_doubt()
-        && let Some(question) = question::former::before_message(&node, to, &text).await
-    {
         return run.ask(question).await;
     }
     let message = PrivateAction::Message { to: to.clone(), is_marked: false, text: text.clone() };
-    if let Some(question) = question_of_key(run, to, message.into()).await? {
+    if let Some(question) = new_key::before(&node, run.policy(), to, message.into()).await {
         return run.ask(question.holding(format!("/msg {} {text}", to.label()))).await;
     }
-    let name = rooms::conversation(run, to).await?;
+    let name = conversation_with_recipient(run, to).await?;
     let room = node.open_room(&name).await?;
     if run.policy().is_person_in_chat() {
         profile::take_login_name(&room).await?;
     }
     room.post(Post::text(text)).await?;
     run.outcome.written_to = Some(room.name().clone());
-    if run.policy().message_warns_of_addressee {
-        let departures = former::warnings(&node, &name).await;
-        run.notices(departures).await;
-    }
     Ok(())
 }
 

@@ -9,7 +9,7 @@ use futures::future::{BoxFuture, join, join_all};
 use tokio::time::{Instant, sleep};
 
 use super::run::Run;
-use super::{people, posts, successors, unlisted};
+use super::{people, posts, readers, successors, unlisted};
 use crate::base::hints::Hints;
 use crate::base::room_kind::RoomKind;
 use crate::execute::waiting::POLL_INTERVAL;
@@ -194,25 +194,17 @@ async fn invite(run: &mut Run, who: Option<Invitees>) -> Result<(), Problem> {
     if let Some(Invitees::Typed(text)) = &who
         && run.policy().asks_in_doubt()
         && let Some(question) = addressee::check_invitees(&node, &room, text).await
-        && !was_asked_about_move(run, &room).await
     {
         return run.ask(question).await;
     }
     waiting.fetch_mail(&node).await;
+    if who.is_some() {
+        readers::catch_up(run, &room).await?;
+    }
     let resolved = match who {
         Some(who) => Some(invitees::resolve(&node, who).await?),
         None => None,
     };
-    let named = resolved.as_deref().unwrap_or_default();
-    let by_keys = |keys| Command::Private(PrivateAction::Invite(Some(Invitees::Listed(keys))));
-    if let Some(question) = question::former::before_inviting(&node, run.policy(), named, by_keys).await {
-        if was_asked_about_move(run, &room).await {
-            let why = question.text.replace('\n', " ");
-            return Err(Problem::new("usage", format!("nobody was invited: {why}")));
-        }
-        return run.ask(question).await;
-    }
-    let authors: Vec<AuthorId> = named.iter().map(|invitee| invitee.author).collect();
     let is_sent = resolved.is_some();
     if is_sent {
         people::name_before_writing(run).await?;
@@ -220,15 +212,9 @@ async fn invite(run: &mut Run, who: Option<Invitees>) -> Result<(), Problem> {
     let reports = private::invite(&node, &room, resolved).await?;
     conclude(run, reports).await?;
     if is_sent {
-        run.warn_of_former_colleagues(&authors).await;
         waiting.linger(&node).await;
     }
     Ok(())
-}
-
-/// If others have moved on from a room, a chat has asked about that already. A line gets only one question.
-async fn was_asked_about_move(run: &Run, room: &RoomName) -> bool {
-    run.policy().asks_in_doubt() && alert::of_move_from(&run.node(), room).await.is_some()
 }
 
 async fn accept(run: &mut Run, which: Option<Secret<String>>) -> Result<(), Problem> {
@@ -250,7 +236,7 @@ async fn question_about_rival(
     let is_in_conversation = current.is_some_and(RoomName::is_conversation);
     match which {
         None if policy.asks_in_doubt() && !is_in_conversation => alert::before_accepting(node, current).await,
-        // Line mode could only refuse, and a script may drive it through a terminal.
+        // Line mode could only refuse.
         Some(which) if policy.has_dialogs() => {
             for room in invitations::replaced_rooms(node, which.expose().trim()).await {
                 if let Some(question) = alert::before_following(node, &room).await {

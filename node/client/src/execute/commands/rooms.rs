@@ -7,6 +7,7 @@ use distchat_node::{RoomName, RoomRef, StateChange};
 use super::run::Run;
 use super::{closed, unlisted};
 use crate::base::room_kind::RoomKind;
+use crate::execute::review::target;
 use crate::features::hall;
 use crate::features::homes::new_room;
 use crate::features::nearby::MAX_SEEN_ROOMS;
@@ -29,6 +30,11 @@ pub(super) async fn join(run: &mut Run, typed: RoomName) -> Result<(), Problem> 
         return Box::pin(unlisted::open_group(run, people)).await;
     }
     let name = resolve(run, typed).await?;
+    if !run.policy().is_person_in_chat()
+        && let Some(doubt) = Box::pin(target::namesake(&node, &name)).await?
+    {
+        return Err(Problem::new("held-back", format!("{doubt}; a script opens this room with `--room {name}`")));
+    }
     // A room that is open already is entered all the same: it may be open only for as long as somebody reads it.
     let already_open = node.room_info(&name);
     // This comes before entering, since it warns only of a room that is not open yet.

@@ -98,7 +98,7 @@ impl Run {
     /// Says which of these people have left a team of the user.
     pub(super) async fn warn_of_former_colleagues(&mut self, authors: &[AuthorId]) {
         let departed = former::among(&self.context.node, authors).await;
-        self.notices(former::notices(&departed, None)).await;
+        self.notices(departed.iter().map(former::notice).collect::<Vec<_>>()).await;
     }
 
     pub(super) async fn notice(&mut self, text: String) {

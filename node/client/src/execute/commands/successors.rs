@@ -38,7 +38,6 @@ pub(super) async fn remove(run: &mut Run, who: Vec<String>, yes: bool) -> Result
             return Err(problem);
         }
     };
-    run.warn_of_former_colleagues(&roll.authors()).await;
     if yes {
         return replace(run, roll).await;
     }
@@ -71,7 +70,6 @@ pub(super) async fn move_on(run: &mut Run, moving: Moving) -> Result<(), Problem
     run.notices(behind).await;
     tell_alerts(run, &room).await;
     let roll = moving.roll(&node, &room).await?;
-    run.warn_of_former_colleagues(&roll.authors()).await;
     let label = moving.label;
     if moving.yes {
         return move_with(run, label, roll).await;
@@ -108,7 +106,10 @@ pub(super) async fn dismiss(run: &mut Run) -> Result<(), Problem> {
     let node = run.node();
     let room = match unlisted::current(run).await? {
         Some(private) => private.details.room,
-        None => require_private(run.context.current.as_ref())?,
+        None => match &run.context.current {
+            Some(conversation) if conversation.is_conversation() => conversation.clone(),
+            current => require_private(current.as_ref())?,
+        },
     };
     node.dismiss_moves(room.clone()).await?;
     let is_earlier_room = posts::is_earlier_room(&node, &room).await;

@@ -11,17 +11,18 @@ use crate::execute::waiting::ANSWER_OF_MEMBERS;
 use crate::features::catch_up;
 use crate::features::files::FileAction;
 use crate::features::files::export::{self, ExportProgress, ExportRequest};
-use crate::features::private::invitees::{self, Invitees};
+use crate::features::private::invitees::{self, Invitee, Invitees};
+use crate::features::private::people::gives_key;
 use crate::features::private::report::PrivateReport;
-use crate::features::private::via;
+use crate::features::private::{former, via};
 use crate::features::team::lookup::{self, Purpose};
 use crate::features::team::{self, TeamAction, TeamOutcome, TeamReport, sync};
 use crate::model::command::{Agreed, Command};
-use crate::model::policy::{Asking, Background, Stdin};
+use crate::model::policy::{Asking, Background};
 use crate::model::question::departure::FILES_BEFORE_REMOVAL;
 use crate::model::question::{self, Consent, Question};
 use crate::model::report::Report;
-use crate::rpc::Problem;
+use crate::rpc::{Client, Problem};
 
 /// Catches up with the team. Then carries out the action, or ends with a question if the user must agree first.
 pub(super) async fn prepare(run: &mut Run, mut action: TeamAction) -> Result<(), Problem> {
@@ -34,10 +35,7 @@ pub(super) async fn prepare(run: &mut Run, mut action: TeamAction) -> Result<(),
     if let TeamAction::Rename { target, .. } = &action
         && let Some(warning) = Box::pin(lookup::clash_warning(&run.node(), target)).await
     {
-        if run.policy().is_person() {
-            return ask_before_renaming(run, action.clone(), warning).await;
-        }
-        run.notice(warning).await;
+        return ask_before_renaming(run, action.clone(), warning).await;
     }
     if let TeamAction::Invite { team, who } = &action
         && !who.is_empty()
@@ -48,14 +46,9 @@ pub(super) async fn prepare(run: &mut Run, mut action: TeamAction) -> Result<(),
         return perform(run, action).await;
     };
     let question = Box::pin(question::departure::with_files(&run.node(), question, &action, run.policy())).await?;
-    let asking = run.policy().asking;
-    // Without a terminal, a shell asks only before a removal.
-    let is_unasked_in_shell = asking == Asking::InShell(Stdin::Redirected) && !action.removes();
-    // A title that somebody gives a room must not stop a script that creates rooms.
-    let is_script = matches!(asking, Asking::Never | Asking::InShell(Stdin::Terminal));
-    let is_room_of_script = is_script && matches!(action, TeamAction::Room { from: None, .. });
-    let goes_unasked = is_unasked_in_shell || is_room_of_script;
-    if action.has_yes() || goes_unasked {
+    // A new room harms nobody, and a title that somebody gives another one must not stop a script.
+    let is_room_of_script = !run.policy().is_person() && matches!(action, TeamAction::Room { from: None, .. });
+    if action.has_yes() || is_room_of_script {
         // After `--yes`, a chat shows only one warning: that `--keep` does not apply to the history from `--from`.
         let brings_history_with_keep = matches!(action, TeamAction::Room { keep: Some(_), from: Some(_), .. });
         if run.policy().warns_despite_yes || is_room_of_script || brings_history_with_keep {
@@ -63,7 +56,7 @@ pub(super) async fn prepare(run: &mut Run, mut action: TeamAction) -> Result<(),
         }
         return perform(run, action).await;
     }
-    if asking == Asking::Never {
+    if run.policy().asking == Asking::Never {
         let change = question.answers.first().map_or("do it", |answer| &answer.label);
         return Err(Problem::new("usage", format!("{} Nothing was done: add --yes to {change}.", question.text)));
     }
@@ -73,7 +66,7 @@ pub(super) async fn prepare(run: &mut Run, mut action: TeamAction) -> Result<(),
 /// Asks whether a title is meant for the open room, and not for its private namesake.
 async fn ask_before_renaming(run: &mut Run, action: TeamAction, warning: String) -> Result<(), Problem> {
     if !run.policy().takes_answers() {
-        let why = format!("{warning}; to rename the open room, use `distchat team rename` in a shell");
+        let why = format!("{warning}; to rename the open room, type `distchat team rename` in a terminal");
         return Err(Problem::new("usage", why));
     }
     let consent = Consent::Withheld { fallback: "nothing is changed" };
@@ -101,7 +94,6 @@ async fn check_private_rooms(run: &Run, action: &mut TeamAction) -> Result<(), P
     }
 }
 
-/// Sends invitations. If one is for a former colleague, a person is asked first, and a script is told.
 async fn invite(run: &mut Run, team: &str, who: &[String]) -> Result<(), Problem> {
     let node = run.node();
     // An unknown team is reported before an unknown name.
@@ -110,17 +102,27 @@ async fn invite(run: &mut Run, team: &str, who: &[String]) -> Result<(), Problem
     let named = invitees::resolve(&node, Invitees::Listed(names)).await?;
     let authors: Vec<_> = named.iter().map(|invitee| invitee.author).collect();
     let warnings = team::private::return_warnings(&described, &authors);
-    let by_keys = |keys| Command::Team(Box::new(TeamAction::Invite { team: team.to_owned(), who: keys }));
-    if let Some(mut question) = question::former::before_inviting(&node, run.policy(), &named, by_keys).await {
-        for warning in &warnings {
-            question.text += &format!("\nPrivate: {warning}.");
-        }
-        return run.ask(question).await;
-    }
+    refuse_return_by_name(&node, &described.name, &named).await?;
     let keys = authors.iter().map(ToString::to_string).collect();
     Box::pin(perform(run, TeamAction::Invite { team: team.to_owned(), who: keys })).await?;
-    run.warn_of_former_colleagues(&authors).await;
     run.notices(warnings).await;
+    Ok(())
+}
+
+/// Somebody who is still in another team of the user is no wrong reader. But only their key brings them back into this one.
+async fn refuse_return_by_name(node: &Client, team: &str, invitees: &[Invitee]) -> Result<(), Problem> {
+    let by_name = invitees.iter().filter(|invitee| !gives_key(&invitee.name));
+    let authors: Vec<AuthorId> = by_name.map(|invitee| invitee.author).collect();
+    for known in former::among(node, &authors).await {
+        let has_left_this_team = known.former_teams.iter().any(|former| former == team);
+        if has_left_this_team && !known.teams.is_empty() {
+            let fact = former::notice(&known);
+            let key = known.person.author.short();
+            let why =
+                format!("nobody was invited: {fact}: if you do mean them, give the key {key} instead of the name");
+            return Err(Problem::new("wrong-reader", why));
+        }
+    }
     Ok(())
 }
 
@@ -322,6 +324,7 @@ async fn export_team(run: &mut Run, request: ExportRequest) -> Result<(), Proble
             }
         }
     };
+    run.outcome.behind = summary.shortfall();
     run.tell(Report::TeamExported(summary.into())).await;
     Ok(())
 }

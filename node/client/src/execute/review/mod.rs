@@ -1,7 +1,7 @@
 //! Reviews what a user has entered, before it is carried out. Every front end calls [`review`], and none has checks of its own.
 //!
-//! A *slip* is an input that its user probably does not mean, and that could reach the wrong readers. People are asked
-//! about it. A script is only warned, since it must keep working as released.
+//! A *slip* is an input that its user probably does not mean, and that could reach the wrong readers. A person is asked
+//! about it, and anybody else is refused.
 
 pub mod attempt;
 mod lookalike;
@@ -12,11 +12,10 @@ pub mod target;
 
 use distchat_node::RoomName;
 
-use self::target::TargetFacts;
 use super::slash::room_name;
 use crate::features::team::rooms::TeamRooms;
 use crate::model::command::Command;
-use crate::model::policy::{Asking, Policy, Stdin};
+use crate::model::policy::{Asking, Policy};
 use crate::model::question::alert::Alert;
 use crate::model::question::{Consent, Question};
 use crate::rpc::Problem;
@@ -28,8 +27,8 @@ pub enum Entry<'a> {
     Line { line: &'a str, command: Option<&'a Command> },
     /// A message that is sent as it is, to a room that the user has named with it.
     Text(&'a str),
-    /// The names of the rooms on a command line.
-    Target(&'a TargetFacts),
+    /// What [`target::doubt`] has found about the room on a command line.
+    Target(&'a str),
 }
 
 /// What the front end knows. A review does not wait for the node, so that it keeps the order of typed lines.
@@ -73,58 +72,35 @@ impl<'a> Facts<'a> {
 #[derive(Debug)]
 pub enum Verdict {
     GoOn,
-    /// Go on, after these warnings.
-    Warn(Vec<String>),
     /// Do nothing until the user has answered.
     Ask(Box<Question>),
     /// Do nothing. This takes the place of a question where the next line cannot be an answer: it may be typed already.
     Refuse(Problem),
 }
 
-/// One slip, in the words for each way of asking.
+/// One slip.
 struct Slip {
     question: Question,
-    /// For whoever is not asked. Without it, they go on untold.
-    warning: Option<String>,
-    /// What a refusal says, if not the text of the question.
-    refusal: Option<Problem>,
-    /// Whether a script is refused, too. Only the checks that were released like that may set this.
-    stops_scripts: bool,
+    /// What is said in place of the question, where none can be asked.
+    refusal: Problem,
 }
 
 impl Slip {
     fn new(question: Question) -> Self {
-        Self { question, warning: None, refusal: None, stops_scripts: false }
+        let refusal = Problem::new("held-back", question.text.replace('\n', " "));
+        Self { question, refusal }
     }
 
-    /// Returns a slip in a shell. A script can look like a person there, so silence sends the message.
-    fn in_shell(warning: String) -> Self {
-        Self::with_prompt(warning, "send it anyway?", Consent::Assumed { fallback: "it is sent" })
-    }
-
-    fn with_prompt(warning: String, prompt: &str, consent: Consent) -> Self {
-        let question = Question::yes_or_no(prompt, consent).unchanged("nothing was sent").without_yes_flag();
-        Self::new(question).warning(Some(warning))
-    }
-
-    /// Returns a slip that is too unlikely for a question.
-    fn without_question(warning: String) -> Self {
-        let mut slip = Self::in_shell(warning);
-        slip.question.prompt = None;
-        slip
-    }
-
-    fn warning(self, warning: Option<String>) -> Self {
-        Self { warning, ..self }
+    /// Returns a slip of `send`, `share` or `edit`.
+    fn in_shell(doubt: &str) -> Self {
+        let consent = Consent::Withheld { fallback: "nothing is sent" };
+        let question = Question::yes_or_no("send it anyway?", consent).unchanged("nothing was sent");
+        let refusal = format!("{doubt}; `distchat send --yes` sends it anyway");
+        Self::new(Question { text: doubt.to_owned(), ..question }).held_back(refusal)
     }
 
     fn held_back(self, reason: String) -> Self {
-        Self { refusal: Some(Problem::new("held-back", reason)), ..self }
-    }
-
-    fn refuse(self) -> Verdict {
-        let question_as_refusal = || Problem::new("held-back", self.question.text.replace('\n', " "));
-        Verdict::Refuse(self.refusal.unwrap_or_else(question_as_refusal))
+        Self { refusal: Problem::new("held-back", reason), ..self }
     }
 }
 
@@ -132,30 +108,34 @@ pub fn review(entry: Entry<'_>, facts: &Facts<'_>, policy: Policy) -> Verdict {
     let slips = match entry {
         Entry::Line { line, command } => slips_in_line(line, command, facts, policy),
         Entry::Text(text) => slips_in_text(text, facts),
-        Entry::Target(target) => target::slips(target, facts),
+        Entry::Target(doubt) => vec![Slip::in_shell(doubt)],
     };
+    let Some(slip) = slips.into_iter().next() else { return Verdict::GoOn };
     match policy.asking {
-        Asking::InDialog => slips.into_iter().next().map_or(Verdict::GoOn, |slip| Verdict::Ask(slip.question.into())),
-        Asking::InLines => slips.into_iter().next().map_or(Verdict::GoOn, Slip::refuse),
-        Asking::InShell(Stdin::Person) => ask_once(slips),
-        Asking::InShell(Stdin::Terminal | Stdin::Redirected) | Asking::Never => warn(slips),
+        Asking::InDialog | Asking::InShell(_) => Verdict::Ask(slip.question.into()),
+        Asking::InLines | Asking::Never => Verdict::Refuse(slip.refusal),
     }
 }
 
 /// Returns the slips, the most urgent first.
 fn slips_in_line(line: &str, command: Option<&Command>, facts: &Facts<'_>, policy: Policy) -> Vec<Slip> {
-    let mut slips = secrets::in_line(line, command, facts);
+    let is_script = !policy.asks_in_doubt();
+    let mut slips =
+        if is_script { secrets::in_scripts_line(line, command, facts) } else { secrets::in_line(line, command) };
     if let Some(command) = command {
-        slips.extend(stray::in_line(line, command, facts));
+        slips.extend(stray::in_line(line, command).map(Slip::new));
     }
     let mut slips: Vec<Slip> = slips.into_iter().map(|slip| offer_to_send(slip, command, facts)).collect();
     if let Some(command) = command {
-        // A script is warned once it has joined, with what only the node knows.
+        // A script's `/join` checks its room itself, with what only the node knows.
         if policy.is_person_in_chat() {
-            slips.extend(rooms::doubtful_join(line, command, facts, policy));
+            slips.extend(rooms::doubtful_join(line, command, facts));
         }
         slips.extend(rooms::failed_switch(command, facts));
-        slips.extend(rooms::outdated_room(command, facts));
+        // The node refuses a script's post there, except in a team.
+        if !is_script {
+            slips.extend(rooms::outdated_room(command, facts));
+        }
         slips.extend(rooms::message_of_another_room(facts));
     }
     for slip in &mut slips {
@@ -165,9 +145,10 @@ fn slips_in_line(line: &str, command: Option<&Command>, facts: &Facts<'_>, polic
 }
 
 fn slips_in_text(text: &str, facts: &Facts<'_>) -> Vec<Slip> {
-    let mut warnings = secrets::in_text(text, facts);
-    warnings.extend(stray::in_text(text, facts));
-    warnings.into_iter().map(Slip::in_shell).collect()
+    let mut doubts = secrets::in_text(text, facts);
+    doubts.extend(stray::in_text(text, facts));
+    // A shell asks only once, so one question has all doubts.
+    if doubts.is_empty() { Vec::new() } else { vec![Slip::in_shell(&doubts.join("; "))] }
 }
 
 /// Adds the answer that publishes a doubtful text all the same.
@@ -183,21 +164,6 @@ fn offer_to_send(mut slip: Slip, command: Option<&Command>, facts: &Facts<'_>) -
 /// Whether all readers of the room get the text of a command.
 fn is_published(command: &Command) -> bool {
     matches!(command, Command::Post(_) | Command::File(_) | Command::Nick(_))
-}
-
-fn warn(mut slips: Vec<Slip>) -> Verdict {
-    if let Some(at) = slips.iter().position(|slip| slip.stops_scripts) {
-        return slips.swap_remove(at).refuse();
-    }
-    let warnings: Vec<String> = slips.into_iter().filter_map(|slip| slip.warning).collect();
-    if warnings.is_empty() { Verdict::GoOn } else { Verdict::Warn(warnings) }
-}
-
-/// Asks the first question that a shell can ask, after the warnings of all slips.
-fn ask_once(slips: Vec<Slip>) -> Verdict {
-    let Some(asked) = slips.iter().find(|slip| slip.question.prompt.is_some()) else { return warn(slips) };
-    let warnings: Vec<&str> = slips.iter().filter_map(|slip| slip.warning.as_deref()).collect();
-    Verdict::Ask(Question { text: warnings.join("; "), ..asked.question.clone() }.into())
 }
 
 /// Corrects the slips in a person's line that need no question. `known` are the rooms that they can see.

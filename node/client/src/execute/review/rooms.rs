@@ -5,13 +5,12 @@ use distchat_node::RoomName;
 use super::{Facts, Slip};
 use crate::base::hints::Hints;
 use crate::model::command::Command;
-use crate::model::policy::Policy;
 use crate::model::question::readers::PublicJoin;
 use crate::model::question::{Question, switch};
 use crate::rpc::Problem;
 
 /// Finds a `/join` of a room with more readers than the one that the user may mean.
-pub(super) fn doubtful_join(line: &str, command: &Command, facts: &Facts<'_>, policy: Policy) -> Option<Slip> {
+pub(super) fn doubtful_join(line: &str, command: &Command, facts: &Facts<'_>) -> Option<Slip> {
     let Command::Join(room) = command else { return None };
     if facts.repeats_join {
         return None;
@@ -22,15 +21,10 @@ pub(super) fn doubtful_join(line: &str, command: &Command, facts: &Facts<'_>, po
         return Some(slip);
     }
     let public_join = PublicJoin::of(command, facts.room, facts.open_rooms, facts.teams).filter(|_| is_typed);
-    let refusal =
-        public_join.as_ref().map(|join| format!("{}; for the public room, enter the line again", join.warning()));
+    let warning = public_join.as_ref().map(PublicJoin::warning);
     let question = public_namesake(room, facts).or_else(|| public_join.map(PublicJoin::question))?;
-    match refusal {
-        Some(reason) => Some(Slip::new(question).held_back(reason)),
-        None if policy.has_dialogs() => Some(Slip::new(question)),
-        // Line mode opens a namesake, and then says so. A script on a terminal looks like a person, and may rely on that.
-        None => None,
-    }
+    let warning = warning.unwrap_or_else(|| question.text.clone());
+    Some(Slip::new(question).held_back(format!("{warning}; for the public room, enter the line again")))
 }
 
 /// Finds a team's open room that is named like a private one.
@@ -69,7 +63,7 @@ pub(super) fn failed_switch(command: &Command, facts: &Facts<'_>) -> Option<Slip
     let question = Question::new("another room", format!("The other room did not open, so you are still in {room}."))
         .answer(format!("go ahead in {audience}"), command.clone());
     let reason = format!("it is meant for a room that did not open; `/join {room}` continues in this one");
-    Some(Slip { refusal: Some(Problem::new("room-not-open", reason)), stops_scripts: true, ..Slip::new(question) })
+    Some(Slip { question, refusal: Problem::new("room-not-open", reason) })
 }
 
 /// Finds a command that seems to mean a message of another room, but would choose one of the current room.
@@ -90,10 +84,11 @@ pub(super) fn message_of_another_room(facts: &Facts<'_>) -> Option<Slip> {
 }
 
 /// Finds a command for a room that others have left for a successor, where the people whom they have removed still read.
-/// Also finds one for a conversation with a retired key.
+/// Also finds one for a room with a wrong reader.
 pub(super) fn outdated_room(command: &Command, facts: &Facts<'_>) -> Option<Slip> {
-    let alert = facts.alert?;
+    let room = facts.room?;
+    let alert = facts.alert.filter(|alert| alert.precedes_posts_in(room))?;
     let question = alert.before(command)?;
     let Some(warning) = alert.move_warning(Hints::Slash) else { return Some(Slip::new(question)) };
-    Some(Slip::new(question).held_back(warning.clone()).warning(Some(warning)))
+    Some(Slip::new(question).held_back(warning))
 }

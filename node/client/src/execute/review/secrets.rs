@@ -8,53 +8,62 @@ use crate::features::private::{PrivateAction, secret};
 use crate::model::command::Command;
 use crate::model::question::Question;
 
-const LINK_CODE_WARNING: &str = "this text has the code that links a device, with which its readers can ask to be linked as you; it is for `distchat link`";
-
-pub(super) fn in_line(line: &str, command: Option<&Command>, facts: &Facts<'_>) -> Vec<Slip> {
+/// Returns the questions about a person's line.
+pub(super) fn in_line(line: &str, command: Option<&Command>) -> Vec<Slip> {
     let would_publish = command.is_some_and(is_published);
-    let is_direct_message = matches!(command, Some(Command::Private(PrivateAction::Message { .. })));
-    // The warning of a secret that goes to the room.
-    let warning = |secret: &str, advice: &str| {
-        let audience = facts.audience().filter(|_| would_publish)?;
-        Some(format!("this message has {secret} in it, and goes to {audience}; {advice}"))
-    };
-
     let mut slips = Vec::new();
     if let Some(question) = about_invitation(line, command) {
-        slips.push(Slip::new(question).warning(warning("an invitation", "`/accept` joins with an invitation")));
+        slips.push(Slip::new(question));
     } else if would_publish && secret::has_relay_address(line) {
         let text = "This is a relay's secret address. Whoever has it can use that relay, and fill its storage.\n/via ADDRESS \
              gives it to a private room, and /msg WHO TEXT to one person.";
-        let question = Question::new("relay's address", text);
-        slips.push(Slip::new(question).warning(warning("a relay's address", "`/via` sets one")));
+        slips.push(Slip::new(Question::new("relay's address", text)));
     }
-    if (would_publish || is_direct_message) && LinkCode::find(line).is_some() {
+    if (would_publish || command.is_some_and(is_direct_message)) && LinkCode::find(line).is_some() {
         let text = "This is the code that links a device. Whoever has it can ask to be linked as you.\nGive it to `distchat \
              link` on the new device.";
-        slips.push(Slip::new(Question::new("link code", text)).warning(Some(LINK_CODE_WARNING.to_owned())));
+        slips.push(Slip::new(Question::new("link code", text)));
     }
     slips
 }
 
-/// Returns the warnings about a text for the room that the user has named.
+/// A script's line has the doubts of a text that a script sends by a command.
+pub(super) fn in_scripts_line(line: &str, command: Option<&Command>, facts: &Facts<'_>) -> Vec<Slip> {
+    let doubts = match command {
+        Some(command) if is_published(command) => in_text(line, facts),
+        Some(command) if is_direct_message(command) => Vec::from_iter(about_link_code(line)),
+        _ => Vec::new(),
+    };
+    doubts.iter().map(|doubt| Slip::in_shell(doubt)).collect()
+}
+
+fn is_direct_message(command: &Command) -> bool {
+    matches!(command, Command::Private(PrivateAction::Message { .. }))
+}
+
+fn about_link_code(text: &str) -> Option<String> {
+    let doubt = "this text has the code that links a device, with which its readers can ask to be linked as you; it is for \
+        `distchat link`";
+    LinkCode::find(text).map(|_| doubt.to_owned())
+}
+
+/// Returns the doubts about a text for the room that the user has named.
 pub(super) fn in_text(text: &str, facts: &Facts<'_>) -> Vec<String> {
-    let mut warnings = Vec::new();
+    let mut doubts = Vec::new();
     // As with `/msg`, whoever names one person has said where an invitation or an address is to go.
     if let Some(room) = facts.room.filter(|room| !room.is_conversation()) {
         if secret::has_invitation(text) {
             let hint = match invitation::to_team(text) {
-                Ok(Some(_)) => "`team cancel TEAM INVITATION` cancels it",
+                Ok(Some(_)) => "`team invite TEAM WHO` sends one to one person",
                 _ => "`invite ROOM WHO` sends one to one person",
             };
-            warnings.push(format!("this text has an invitation, which everybody who reads {room} can use; {hint}"));
+            doubts.push(format!("this text has an invitation, which everybody who reads {room} can use; {hint}"));
         } else if secret::has_relay_address(text) {
-            warnings.push(format!("this text has a relay's address, which everybody who reads {room} can use"));
+            doubts.push(format!("this text has a relay's address, which everybody who reads {room} can use"));
         }
     }
-    if LinkCode::find(text).is_some() {
-        warnings.push(LINK_CODE_WARNING.to_owned());
-    }
-    warnings
+    doubts.extend(about_link_code(text));
+    doubts
 }
 
 fn about_invitation(line: &str, command: Option<&Command>) -> Option<Question> {

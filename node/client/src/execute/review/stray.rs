@@ -1,30 +1,29 @@
 //! Commands for a private room or a direct message that would be posted as text.
 
-use distchat_node::Post;
+use distchat_node::{Post, RoomName};
 
-use super::{Facts, Slip, is_published};
+use super::{Facts, is_published};
 use crate::execute::slash::{self, ParsedLine};
 use crate::features::private::PrivateAction;
 use crate::model::command::Command;
 use crate::model::question::Question;
 
-pub(super) fn in_line(line: &str, command: &Command, facts: &Facts<'_>) -> Option<Slip> {
-    if let Some(question) = stray_command(command).or_else(|| garbled_command(line, command)) {
-        return Some(Slip::new(question).warning(warning(facts)));
-    }
-    // Only a person's draft has several lines, so these need no warning.
-    later_command(line, command).or_else(|| later_lines(command)).map(Slip::new)
+pub(super) fn in_line(line: &str, command: &Command) -> Option<Question> {
+    stray_command(command)
+        .or_else(|| garbled_command(line, command))
+        .or_else(|| later_command(line, command))
+        .or_else(|| later_lines(command))
 }
 
-/// Returns the warning about a text that is sent as it is, although it reads like a private command.
+/// Returns the doubt about a text for a room that is sent as it is, although it reads like a private command.
 pub(super) fn in_text(text: &str, facts: &Facts<'_>) -> Option<String> {
     let has_command = begins_like_private_command(text.trim_start()) || text.lines().any(is_private_command);
-    if has_command { warning(facts) } else { None }
-}
-
-fn warning(facts: &Facts<'_>) -> Option<String> {
+    let is_for_one_person = facts.room.is_some_and(RoomName::is_conversation);
+    if !has_command || is_for_one_person {
+        return None;
+    }
     let audience = facts.audience()?;
-    Some(format!("this is not a command, so it goes to {audience}"))
+    Some(format!("this is not a command, so it would go to {audience}"))
 }
 
 /// Asks about a line such as `/dm/bob hi` or `/msg, bob hi`. The parser takes it for a file path, so it would be posted.

@@ -1,75 +1,61 @@
-//! The rooms that a command line names. Unlike a chat, a shell has shown the user nothing about them.
+//! The room that a command writes to. Unlike a chat, a shell has shown the user nothing about it.
 
 use distchat_node::RoomName;
 
-use super::lookalike::{self, Lookalike};
-use super::{Facts, Slip};
+use super::lookalike;
 use crate::base::hints::Hints;
+use crate::base::room_kind::RoomKind;
 use crate::features::team::lookup;
-use crate::model::question::{Consent, former};
+use crate::model::question::alert;
 use crate::rpc::{Client, Problem};
 
-/// Silence must not publish what may be meant for a team's private room.
-const NOT_SENT: Consent = Consent::Withheld { fallback: "nothing is sent" };
-
-/// What the node knows about the names on a command line.
-pub struct TargetFacts {
-    lookalikes: Vec<Lookalike>,
-    /// The warning that the team's open room is named like a private one.
-    private_namesake: Option<String>,
-    /// The warning that the name leads to a former colleague, and may mean somebody else.
-    other_addressee: Option<String>,
+/// Says why a post in this room may have more readers than the user means, if it may.
+pub async fn doubt(node: &Client, room: &RoomName, is_person: bool) -> Result<Option<String>, Problem> {
+    if let Some(namesake) = Box::pin(namesake(node, room)).await? {
+        return Ok(Some(namesake));
+    }
+    if is_new_public_room(node, room).await? && has_closed_rooms(node).await? {
+        let advice = "`distchat rooms` lists yours";
+        return Ok(Some(format!("{room} would be a new public room, which anybody on the network can read; {advice}")));
+    }
+    // Outside of a team, the node refuses a post in a room that others have moved on from.
+    if is_person && room.team().is_some() {
+        let moved = Box::pin(alert::of_move_from(node, room)).await;
+        return Ok(moved.and_then(|alert| alert.move_warning(Hints::Shell)));
+    }
+    Ok(None)
 }
 
-impl TargetFacts {
-    /// `written` is the room that the command changes. `addressed` is where it sends a message, if the user can be asked.
-    pub async fn gather(
-        node: &Client,
-        named: Vec<RoomName>,
-        written: Option<&RoomName>,
-        addressed: Option<&RoomName>,
-    ) -> Result<Self, Problem> {
-        let lookalikes = lookalike::find(node, named).await?;
-        let private_namesake = match written {
-            Some(room) => Box::pin(lookup::clash_warning(node, room)).await,
-            None => None,
-        };
-        let other_addressee = match addressed {
-            Some(room) => Box::pin(former::doubtful_addressee(node, room)).await.map(|(_, warning)| warning),
-            None => None,
-        };
-        Ok(Self { lookalikes, private_namesake, other_addressee })
+/// Points to the room or the person with fewer readers that a name may mean.
+pub(crate) async fn namesake(node: &Client, room: &RoomName) -> Result<Option<String>, Problem> {
+    if !is_new_public_room(node, room).await? {
+        return Ok(lookup::clash_warning(node, room).await);
     }
+    let hint = lookalike::hint(node, room).await?;
+    Ok(hint.map(|hint| format!("{room} is a public room, which anybody on the network can read; {hint}")))
 }
 
-/// A shell asks only the first question, so the one at which silence sends nothing comes first.
-pub(super) fn slips(target: &TargetFacts, facts: &Facts<'_>) -> Vec<Slip> {
-    let mut slips = Vec::new();
-    if let Some(warning) = &target.private_namesake {
-        slips.push(Slip::with_prompt(warning.clone(), "post for the whole team?", NOT_SENT));
+/// Whether a room is public, has no messages here, and is in no chat or daemon of the user.
+async fn is_new_public_room(node: &Client, room: &RoomName) -> Result<bool, Problem> {
+    if !room.is_public() {
+        return Ok(false);
     }
-    let move_warning = facts.alert.and_then(|alert| alert.move_warning(Hints::Shell));
-    let is_in_team = facts.room.is_some_and(|room| room.team().is_some());
-    if is_in_team && let Some(warning) = &move_warning {
-        slips.push(Slip::with_prompt(warning.clone(), "send it anyway?", NOT_SENT));
+    let stored = node.stored_rooms().await?;
+    let Some(stored) = stored.iter().find(|stored| stored.name == *room) else { return Ok(true) };
+    if stored.messages > 0 {
+        return Ok(false);
     }
-    slips.extend(target.lookalikes.iter().map(of_lookalike));
-    if let Some(warning) = &target.other_addressee {
-        let consent = Consent::Assumed { fallback: "it is sent" };
-        slips.push(Slip::with_prompt(warning.clone(), "send it to the one who has left?", consent));
-    }
-    if !is_in_team && let Some(warning) = move_warning {
-        slips.push(Slip::in_shell(warning));
-    }
-    slips
+    // Another process's node tells its open rooms only to programs that want its events.
+    let _notices = node.more_notices().await;
+    let is_open = node.room_info(room).is_some();
+    let is_joined = node.profile_state().await?.joined.contains(room);
+    Ok(!is_open && !is_joined)
 }
 
-fn of_lookalike(lookalike: &Lookalike) -> Slip {
-    let warning = lookalike.warning.clone();
-    let is_in_use = !lookalike.is_new && !lookalike.is_like_group;
-    if is_in_use {
-        return Slip::without_question(warning);
-    }
-    let consent = if lookalike.fits_unlisted { NOT_SENT } else { Consent::Assumed { fallback: "it is posted there" } };
-    Slip::with_prompt(warning, "post in the public room anyway?", consent)
+/// Whether the user has a team or a private room, and so cannot be taken to write in public.
+async fn has_closed_rooms(node: &Client) -> Result<bool, Problem> {
+    let has_team = !node.teams().await?.is_empty();
+    let stored = node.stored_rooms().await?;
+    let has_private_room = stored.iter().any(|stored| RoomKind::of(&stored.name) == RoomKind::Private);
+    Ok(has_team || has_private_room)
 }

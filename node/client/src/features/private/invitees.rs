@@ -96,12 +96,12 @@ async fn interpret(node: &Client, text: &str) -> Result<Interpretation, Problem>
     }
     let mut found = Vec::new();
     for part in &parts {
-        found.push(people::invitee(node, part).await);
+        found.push(people::recipient(node, part).await);
     }
     let has_unknown_part =
         found.iter().any(|person| person.as_ref().is_err_and(|problem| problem.code == "unknown-person"));
     let is_marked = |part: &String| part.starts_with('@') || is_key(part);
-    match people::invitee(node, text).await {
+    match people::recipient(node, text).await {
         // A node of an older release takes only one name.
         Err(problem) if problem.code == "node-too-old" && !text.contains(',') => Ok(whole),
         Err(problem) if problem.code == "node-too-old" => Err(refusal(problem)),
@@ -140,7 +140,7 @@ pub(crate) fn parts(text: &str) -> Vec<String> {
 async fn find_all(node: &Client, names: &[String]) -> Result<Vec<AuthorId>, Problem> {
     let mut authors = Vec::new();
     for name in names {
-        authors.push(people::invitee(node, name).await?.author);
+        authors.push(people::recipient(node, name).await?.author);
     }
     Ok(authors)
 }

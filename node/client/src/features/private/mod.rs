@@ -54,7 +54,7 @@ pub enum PrivateAction {
         yes: bool,
     },
     Move(Moving),
-    /// Stay in the room, although others have moved on.
+    /// Go on writing in the room, although others have moved on, or it has a wrong reader.
     Dismiss,
     /// Write in the conversation with this alias. If further names of colleagues follow, it is a group message.
     Message {
@@ -244,8 +244,9 @@ pub async fn retired(node: &Client) -> Vec<(Contact, Vec<AuthorId>)> {
     retired
 }
 
-/// Returns a retired key that can read an open private room.
+/// Returns a retired key that can read an open room of a team. Elsewhere it is a wrong reader, which the node knows.
 pub(crate) async fn retired_reader(node: &Client, room: &RoomName) -> Option<AuthorId> {
+    let team = room.team()?;
     let retirements = node.retirements().await.ok()?;
     if !RoomKind::of(room).has_invitation() || retirements.is_empty() {
         return None;
@@ -257,9 +258,7 @@ pub(crate) async fn retired_reader(node: &Client, room: &RoomName) -> Option<Aut
         return None;
     }
     // Only a member knows who is in a team now.
-    if let Some(team) = room.team()
-        && node.team(team.to_owned()).await.is_ok_and(|team| team.role.is_none())
-    {
+    if node.team(team.to_owned()).await.is_ok_and(|team| team.role.is_none()) {
         return None;
     }
     let members = node.visit_room(room).await.ok()?.members(MEMBERS).await.ok()?;
@@ -297,7 +296,7 @@ pub async fn waiting_requests(node: &Client) -> Result<Vec<Contact>, Problem> {
     if requests.is_empty() {
         return Ok(requests);
     }
-    let former_colleagues = former::list(node, None).await;
+    let former_colleagues = former::list(node).await;
     // An older node knows no retirements.
     let retirements = node.retirements().await.unwrap_or_default();
     let mut waiting = Vec::new();

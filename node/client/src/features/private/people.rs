@@ -1,4 +1,4 @@
-//! Turns a typed name into a person. The node looks up an invitee, a contact or a team's member. Other commands give a
+//! Turns a typed name into a person. The node looks up a recipient, a contact or a team's member. Other commands give a
 //! [`Scope`]: the people whom they can mean.
 //!
 //! Everywhere, `dm/NAME` is the person of that conversation, a key wins over a name, and a name that fits several
@@ -35,14 +35,12 @@ pub(crate) async fn resolve(node: &Client, scope: Scope<'_>, who: &str) -> Resul
     Ok(fitting.first().copied())
 }
 
-/// Finds somebody who is to get access to a room or a team. This adds no contact.
-pub(crate) async fn invitee(node: &Client, who: &str) -> Result<Person, Problem> {
-    let found = node.find_person(who.to_owned()).await?;
-    refuse_namesake_on_older_node(node, found.author, who).await?;
-    Ok(found)
+/// Finds somebody who is to get a message or an invitation. This adds no contact.
+pub(crate) async fn recipient(node: &Client, who: &str) -> Result<Person, Problem> {
+    node.find_person(who.to_owned()).await
 }
 
-/// Finds somebody to write to, and makes a contact of them. A contact's name goes on meaning that contact, even if
+/// Finds somebody, and makes a contact of them. A contact's name goes on meaning that contact, even if
 /// somebody else takes the same name.
 pub(crate) async fn contact(node: &Client, who: &str) -> Result<Contact, Problem> {
     node.contact(who.to_owned()).await
@@ -52,25 +50,6 @@ pub(crate) async fn contact(node: &Client, who: &str) -> Result<Contact, Problem
 pub(crate) async fn team_member(node: &Client, team: &str, who: &str) -> Result<Person, Problem> {
     let wanted = with_key_for_conversation(node, who).await;
     node.team_member(team.to_owned(), wanted).await
-}
-
-/// Fails if another member of the user's teams has the name, too. A node of release 0.6 does not check that.
-async fn refuse_namesake_on_older_node(node: &Client, found: AuthorId, who: &str) -> Result<(), Problem> {
-    let is_release_0_6 = node.capabilities().teams && !node.capabilities().team_upkeep;
-    if is_exact(who) || !is_release_0_6 {
-        return Ok(());
-    }
-    let mut authors = vec![found];
-    for member in node.teams().await?.into_iter().flat_map(|team| team.members) {
-        let is_namesake = !member.own && goes_by(member.person.nick.as_deref(), who);
-        if is_namesake && !authors.contains(&member.person.author) {
-            authors.push(member.person.author);
-        }
-    }
-    if authors.len() > 1 {
-        return Err(ambiguous(node, who, authors).await);
-    }
-    Ok(())
 }
 
 /// Replaces `dm/NAME` by the key of that conversation, if there is one.
@@ -108,9 +87,14 @@ pub(crate) fn goes_by(nick: Option<&str>, who: &str) -> bool {
     nick.is_some_and(|nick| folded(nick) == folded(bare(who)))
 }
 
-/// Whether a text is a key or `dm/NAME`, which keeps its meaning if somebody else takes the same name.
+/// Whether a text is a key or `dm/NAME`, and so surely means one person.
 pub(crate) fn is_exact(who: &str) -> bool {
-    names_conversation(who) || is_key(bare(who))
+    names_conversation(who) || gives_key(who)
+}
+
+/// Whether a text gives a key, and not a name.
+pub(crate) fn gives_key(who: &str) -> bool {
+    is_key(bare(who))
 }
 
 fn names_conversation(who: &str) -> bool {

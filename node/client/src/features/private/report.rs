@@ -266,6 +266,7 @@ impl PrivateReport {
             Self::Dismissed(room) if RoomKind::of(room) == RoomKind::Group => {
                 format!("you are no longer warned in {room}")
             }
+            Self::Dismissed(room) if room.is_conversation() => format!("your messages go to {room} again"),
             Self::Dismissed(room) => format!("you stay in {room}, with everybody who has been in it"),
             Self::Replaced { room, old } if room.is_conversation() => {
                 format!("{room} now goes to a new key; your earlier messages are in {old}")
@@ -345,6 +346,8 @@ fn excluded((member, exclusion): &(Member, Exclusion)) -> String {
         Exclusion::Retired => "this key was replaced",
         Exclusion::Unconfirmed => "you have not accepted this new key",
         Exclusion::Guest => "guests cannot be invited",
+        Exclusion::LeftTeam => "they have left your team",
+        Exclusion::FailedVerification => "they have failed verification",
         _ => "they were removed before",
     };
     format!("{} because {why}", named(member.author, Some(&member.nick)))

@@ -111,9 +111,6 @@ pub async fn resolve_argument(
         let why = format!("the list of people ends in a comma: write it without spaces, as in {typed}WHO");
         return Err(Problem::new("unknown-person", why));
     }
-    if purpose != Purpose::Harmless {
-        Box::pin(sync::fetch_rosters(node, typed, patience)).await?;
-    }
     let mut found = resolve(node, typed, purpose).await;
     let Some(team) = typed.team() else { return found };
     let is_short_name = found.as_ref().is_ok_and(|room| room != typed && RoomKind::of(room).is_unlisted());
@@ -202,14 +199,6 @@ async fn resolve_group(
 pub async fn clash_warning(node: &Client, room: &RoomName) -> Option<String> {
     let team = team_with(node, room).await?;
     Clash::of(&team, room).map(|clash| clash.warning)
-}
-
-/// Whether a public room is named like one of the user's private rooms or group messages.
-pub(crate) async fn fits_unlisted(node: &Client, room: &RoomName) -> bool {
-    let teams = node.teams().await.unwrap_or_default();
-    let fits_room = teams.iter().any(|team| !fitting(team, room).is_empty());
-    let people = groups::split(room.label());
-    fits_room || groups::find_with_former(node, &people).await.is_some()
 }
 
 async fn team_with(node: &Client, room: &RoomName) -> Option<Team> {

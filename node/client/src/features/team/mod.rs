@@ -195,7 +195,7 @@ async fn find_invitees(node: &Client, team: &str, who: &[String]) -> Result<Vec<
     let mut people = Vec::new();
     let refusal = |problem: Problem| Problem { message: format!("nobody was invited: {problem}"), ..problem };
     for name in who.iter().map(|name| name.trim_end_matches(',')) {
-        let person = people::invitee(node, name).await.map_err(refusal)?;
+        let person = people::recipient(node, name).await.map_err(refusal)?;
         if members.iter().any(|member| member.person.author == person.author) {
             return Err(refusal(TeamError::IsMember(report::name(&person)).into()));
         }

@@ -78,18 +78,6 @@ pub(crate) async fn catch_up_all(node: &Client, patience: Duration) -> Result<()
     catch_up_private_rooms(node, patience).await
 }
 
-/// Lets a node that was started for a command hear who has left or replaced their key, before it writes in a
-/// conversation. Only a team with a relay is sure to answer.
-pub(crate) async fn fetch_rosters(node: &Client, room: &RoomName, patience: Duration) -> Result<(), Problem> {
-    if node.is_attached() || !room.is_conversation() || room.is_notes() {
-        return Ok(());
-    }
-    let mut teams = node.teams().await?;
-    teams.retain(|team| team.relay.is_some() && team.role.is_some());
-    try_join_all(teams.iter().map(|team| wait(node, &team.name, patience))).await?;
-    Ok(())
-}
-
 /// Fetches the titles and the invitations to private rooms, which are messages, once the rosters have caught up.
 pub(super) async fn catch_up_private_rooms(node: &Client, patience: Duration) -> Result<(), Problem> {
     let mut teams = node.teams().await?;

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use distchat_node::{AuthorId, Contact, Device, DeviceKind, HeldPeer, Homes, LinkState, Move, RelayProposal, RoomName};
 
-use super::{Answer, Question, former, new_key, old_key, private_room};
+use super::{Answer, Question, new_key, old_key, private_room, wrong_reader};
 use crate::base::hints::Hints;
 use crate::base::room_kind::RoomKind;
 use crate::features::devices::DeviceAction;
@@ -49,7 +49,7 @@ pub struct Alert {
     pub answers: Vec<Answer>,
     /// Whether the question opens by itself. Otherwise only the summary is shown, until the user opens it.
     pub is_new: bool,
-    /// If others have moved on from the room, the latest of their moves.
+    /// If others have moved on from the room, the latest of their moves. One that stops posts comes first.
     pub moved: Option<Move>,
 }
 
@@ -76,12 +76,13 @@ impl Alert {
         self.moved.as_ref().is_some_and(|moved| moved.room == *room)
     }
 
-    /// Whether the user is asked before they post in this room: others have moved on from it, or its other author has
-    /// replaced their key.
+    /// Whether the user is asked before they post in this room: others have moved on from it, it has a wrong reader, or its
+    /// other author has replaced their key.
     pub fn precedes_posts_in(&self, room: &RoomName) -> bool {
         let rebinds = |answer: &Answer| matches!(answer.command, Command::Private(PrivateAction::Rebind { .. }));
         let offers_key = self.answers.iter().any(rebinds);
-        self.room.as_ref() == Some(room) && (self.moved.is_some() || offers_key)
+        let is_left_behind = self.moved.as_ref().is_some_and(|moved| moved.stops_posts || room.team().is_some());
+        self.room.as_ref() == Some(room) && (is_left_behind || offers_key || self.title == wrong_reader::TITLE)
     }
 
     /// Returns that question, if the room's readers get something by this command.
@@ -89,8 +90,12 @@ impl Alert {
         if !command.is_for_readers() {
             return None;
         }
-        // A retired key gets nothing, so there is no going ahead.
-        if self.moved.is_none() {
+        let Some(moved) = &self.moved else {
+            // A removal is the remedy for a wrong reader.
+            return (!command.makes_successor()).then(|| self.question());
+        };
+        let is_refused_by_node = moved.stops_posts && !command.makes_successor();
+        if is_refused_by_node {
             return Some(self.question());
         }
         Some(self.question().answer("stay in this room and go ahead anyway", command.clone()))
@@ -116,13 +121,8 @@ pub async fn all(node: &Client, current: Option<&RoomName>) -> Vec<Alert> {
     let mut alerts = of_moves(node).await;
     alerts.extend(held.iter().map(|(room, peers)| of_held(room, peers)));
     alerts.extend(kept_out_alert);
-    // A retired key or a former colleague that can read the room is mentioned only if the room has no other alert. If
-    // somebody has moved on, following them is the remedy already.
-    if let Some(room) = current
-        && !alerts.iter().any(|alert| alert.room.as_ref() == Some(room))
-    {
-        alerts.extend(private::retired_reader(node, room).await.map(|key| read_by_retired(room, key)));
-        alerts.extend(former::alert(node, room).await);
+    if let Some(room) = current {
+        alerts.extend(of_readers(node, room, &alerts).await);
     }
     if let Some(room) = current
         && let Some(twins) = titles::twins_of(node, room).await
@@ -150,6 +150,23 @@ pub async fn all(node: &Client, current: Option<&RoomName>) -> Vec<Alert> {
     alerts
 }
 
+/// Returns the alert about somebody who should not read a room, unless one of the `others` has the remedy: following a move.
+async fn of_readers(node: &Client, room: &RoomName, others: &[Alert]) -> Option<Alert> {
+    if others.iter().any(|alert| alert.precedes_posts_in(room)) {
+        return None;
+    }
+    if let Some(team) = room.team() {
+        let key = private::retired_reader(node, room).await?;
+        return Some(read_by_retired(team, room, key));
+    }
+    // A contact's retired key has an alert of its own.
+    let retired = private::retired(node).await;
+    if retired.iter().any(|(contact, _)| contact.room == *room) {
+        return None;
+    }
+    wrong_reader::alert(node, room).await
+}
+
 async fn of_gaps(node: &Client, room: &RoomName) -> Option<Alert> {
     let gaps = via::gaps::of(node, room).await.ok()?;
     let notice = via::gaps::notice(&gaps)?;
@@ -167,11 +184,13 @@ pub async fn of_move_from(node: &Client, room: &RoomName) -> Option<Alert> {
 
 /// Returns the alert that [precedes posts](Alert::precedes_posts_in) in this room, if it has one.
 pub async fn before_posts_in(node: &Client, room: &RoomName) -> Option<Alert> {
-    if !room.is_conversation() {
-        return of_move_from(node, room).await;
+    let mut alerts = Vec::from_iter(of_move_from(node, room).await);
+    if room.is_conversation() {
+        let retired = private::retired(node).await;
+        alerts.extend(retired.iter().map(|(contact, offered)| retirement(contact, offered)));
     }
-    let retired = private::retired(node).await;
-    retired.iter().map(|(contact, offered)| retirement(contact, offered)).find(|alert| alert.precedes_posts_in(room))
+    alerts.extend(wrong_reader::alert(node, room).await);
+    alerts.into_iter().find(|alert| alert.precedes_posts_in(room))
 }
 
 async fn of_moves(node: &Client) -> Vec<Alert> {
@@ -300,7 +319,7 @@ pub fn moved(room: RoomName, moves: &[Move]) -> Alert {
     let stay = format!("stay in this {room}, and do not ask again");
     answers.push(Answer::to_alert(stay, PrivateAction::Dismiss.into()).typed_as("/dismiss"));
     let summary = named().map(moved_on_briefly).collect::<Vec<_>>().join("; ");
-    let moved = moves.last().cloned();
+    let moved = moves.iter().max_by_key(|moved| moved.stops_posts).cloned();
     Alert { title: MOVED, room: Some(room), summary, text: lines.join("\n"), hint, answers, is_new: false, moved }
 }
 
@@ -387,16 +406,10 @@ fn retirement(contact: &Contact, offered: &[AuthorId]) -> Alert {
     }
 }
 
-fn read_by_retired(room: &RoomName, key: AuthorId) -> Alert {
+fn read_by_retired(team: &str, room: &RoomName, key: AuthorId) -> Alert {
     let summary = format!("the replaced key {} can still read {room}", key.short());
-    let who = vec![key.to_string()];
-    let removal = match room.team() {
-        Some(team) => {
-            let remove = TeamAction::Remove { team: team.to_owned(), who, fetch: false, yes: false };
-            Answer::to_alert("remove it", remove.into())
-        }
-        None => Answer::to_alert("move to a new room without it", PrivateAction::Remove { who, yes: false }.into()),
-    };
+    let remove = TeamAction::Remove { team: team.to_owned(), who: vec![key.to_string()], fetch: false, yes: false };
+    let removal = Answer::to_alert("remove it", remove.into());
     Alert {
         title: "replaced key",
         room: Some(room.clone()),

@@ -4,7 +4,6 @@ pub mod addressee;
 pub mod alert;
 pub(crate) mod choices;
 pub(crate) mod departure;
-pub mod former;
 pub(crate) mod new_key;
 mod old_key;
 mod private_room;
@@ -13,6 +12,7 @@ pub(crate) mod share;
 pub(crate) mod successor;
 pub mod switch;
 pub(crate) mod team;
+mod wrong_reader;
 
 use distchat_node::RoomName;
 
@@ -44,19 +44,17 @@ pub struct Prompt {
     pub has_yes_flag: bool,
 }
 
-/// Who is asked in a shell, and what it means if they do not answer.
+/// Who is asked in a shell. Without an answer, the command always stops.
 ///
-/// A script can look exactly like a person, and would hang at a question that was added after release 0.5. So all
-/// variants but `Required` have a time limit. `fallback` tells the user what happens then, such as "nothing is changed".
+/// A script can look exactly like a person, so all variants but `Required` have a time limit. `fallback` tells the user what
+/// happens then, such as "nothing is changed".
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Consent {
     /// It takes a yes, from the terminal or from a script's stdin.
     Required,
     /// The same, but silence at a terminal means no.
     RequiredInTime { fallback: &'static str },
-    /// Only a person is asked. Without an answer, the command goes on.
-    Assumed { fallback: &'static str },
-    /// Only a person is asked. Without an answer, the command stops.
+    /// Only a person is asked. A script is refused.
     Withheld { fallback: &'static str },
 }
 

@@ -11,7 +11,7 @@ use axum::http::StatusCode;
 use axum::http::header::{CONTENT_TYPE, RETRY_AFTER};
 use axum::response::{IntoResponse, Response};
 use axum::routing::post;
-use distchat_node::{MAX_BODY, MAX_DIRECT_BODY, Move, Node, Room, RoomError, RoomName};
+use distchat_node::{MAX_BODY, MAX_DIRECT_BODY, Node, Room, RoomError, RoomName};
 use futures::StreamExt;
 
 use super::error::HookError;
@@ -93,13 +93,6 @@ impl Endpoint {
             error => error.into(),
         })?;
         self.rooms.keep_open(room.name());
-        // If the members have moved on, `distchat send` only warns. Nobody would read a hook's warning, so a hook refuses.
-        // A rival is another successor of the same earlier room, so nobody has left this room for it.
-        let is_of_room = |moved: &Move| moved.room == *room.name() && !moved.is_rival;
-        // In a team, a hook goes on posting as released, and its owner is told.
-        if RoomKind::of(room.name()) == RoomKind::Private && node.moves().await?.iter().any(is_of_room) {
-            return Err(HookError::Moved(room.name().clone()));
-        }
         Ok(room)
     }
 

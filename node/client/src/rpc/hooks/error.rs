@@ -27,11 +27,6 @@ pub(crate) enum HookError {
     #[error("the room that was {0} is no longer in this profile: remove the webhook, and add a new one")]
     Forgotten(RoomName),
     #[error(
-        "the members of {0} are in a new room, and whoever they removed would read this: `distchat accept {0}` joins \
-         the new room, and `distchat dismiss {0}` stays in the old one"
-    )]
-    Moved(RoomName),
-    #[error(
         "you have left {0}: `distchat hook move {0} NEW_ROOM` lets the webhook post elsewhere; or join it again, in \
          the chat or by repeating `distchat hook add`"
     )]
@@ -49,7 +44,6 @@ impl HookError {
             Self::Unreadable(..) | Self::Unwritable(..) => "hook-state",
             Self::Forgotten(_) => "no-such-room",
             Self::Left(_) => "room-not-open",
-            Self::Moved(_) => "moved-on",
             Self::Room(error) => error.code(),
         }
     }

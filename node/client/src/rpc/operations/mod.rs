@@ -19,9 +19,9 @@ mod rooms;
 mod state;
 mod teams;
 
-use std::sync::Arc;
+use std::sync::{Arc, PoisonError};
 
-use distchat_node::{LinkOffer, Node, Room, RoomError, RoomName, Tracing, Verification};
+use distchat_node::{AuthorId, LinkOffer, Node, Room, RoomError, RoomName, Tracing, Verification};
 use tokio::sync::Mutex;
 
 use self::experiments::OfflineClients;
@@ -79,6 +79,8 @@ pub struct ClientSession {
     offer: std::sync::Mutex<Option<LinkOffer>>,
     offline_clients: Arc<OfflineClients>,
     tracing: std::sync::Mutex<Option<Tracing>>,
+    /// The key by which the client has last addressed somebody.
+    addressee: std::sync::Mutex<Option<AuthorId>>,
 }
 
 impl ClientSession {
@@ -95,6 +97,7 @@ impl ClientSession {
             offer: std::sync::Mutex::default(),
             offline_clients: Arc::clone(&shared.offline_clients),
             tracing: std::sync::Mutex::default(),
+            addressee: std::sync::Mutex::default(),
         }
     }
 
@@ -106,7 +109,12 @@ impl ClientSession {
 
     /// Returns an open room.
     pub(super) fn room(&self, name: RoomName) -> Result<Room, Problem> {
-        Ok(self.node.room(&name).ok_or(RoomError::Left(name))?)
+        let room = self.node.room(&name).ok_or(RoomError::Left(name))?;
+        let addressee = *self.addressee.lock().unwrap_or_else(PoisonError::into_inner);
+        Ok(match addressee {
+            Some(key) => room.addressed_to(key),
+            None => room,
+        })
     }
 
     /// Returns an open room, which then stays open, because the client does more there than read.

@@ -1,8 +1,10 @@
 //! The operations on private rooms and conversations. Most correspond to a method of [`distchat_node::Node`].
 
+use std::sync::PoisonError;
+
 use distchat_node::{
     Acquaintance, AuthorId, Contact, Exclusion, Invitation, Key, Lifetime, Member, Move, Person, RoomName, Secret,
-    Succession, Trust,
+    Succession, Trust, WrongReader,
 };
 
 use super::ClientSession;
@@ -141,6 +143,18 @@ operations! {
     #[operation("acquaintances", Read)]
     fn acquaintances(&self, authors: Vec<AuthorId>) -> Vec<Acquaintance> {
         Ok(self.node.acquaintances(&authors).await?)
+    }
+
+    #[operation("wrong-readers", Read, answer = "readers")]
+    fn wrong_readers(&self, room: RoomName) -> Vec<WrongReader> {
+        Ok(self.node.wrong_readers(&room))
+    }
+
+    /// Lets this client's direct messages reach a key even if it is a wrong reader. Without a key, ends that.
+    #[operation("address-key", Idempotent)]
+    fn address_key(&self, key: Option<AuthorId>) {
+        *self.addressee.lock().unwrap_or_else(PoisonError::into_inner) = key;
+        Ok(())
     }
 
     #[operation("former-colleagues", Read, answer = "acquaintances")]

@@ -29,7 +29,8 @@ impl<'a> Trial<'a> {
         room: &Room,
         relay: &RelayAddress,
     ) -> Result<Self, PrivateError> {
-        room.check_writable()?;
+        // The invitation to a successor may wait at this very relay.
+        room.check_writable_but_for_moves()?;
         let trial = Self { rounds: &relays.rounds, full_name: room.full_name().clone() };
         relays.rounds.begin_trial(room.full_name(), relay);
         loop {

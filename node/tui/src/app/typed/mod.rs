@@ -94,12 +94,6 @@ impl App {
         }
         match verdict {
             Verdict::GoOn => false,
-            Verdict::Warn(warnings) => {
-                for warning in &warnings {
-                    self.notice(warning);
-                }
-                false
-            }
             Verdict::Ask(question) => {
                 self.ask(room, *question);
                 true

@@ -101,7 +101,7 @@ impl Retire {
             context.client = start(context, old_profile.clone()).await?;
             spread_retirement(context).await?;
             latest = self.catch_up_all(context, retiring.rooms()).await?;
-            retiring.add_former_colleagues(former::list(&context.client, None).await);
+            retiring.add_former_colleagues(former::list(&context.client).await);
             let caution = self.caution(context);
             let old_config = with_profile(&config, old_profile);
             let unfinished = Box::pin(super::teams::retire(context, old_config, config.clone(), caution)).await?;
@@ -125,7 +125,7 @@ impl Retire {
         context.client = start(context, config.profile.clone()).await?;
         spread_retirement(context).await?;
         super::teams::report(context, old, &awaiting_handover).await?;
-        retiring.add_former_colleagues(former::list(&context.client, None).await);
+        retiring.add_former_colleagues(former::list(&context.client).await);
         failed.extend(Box::pin(self.replace_rooms(context, &mut retiring, latest, &directory)).await?);
         let is_finished = matches!(teams, TeamsOutcome::Left | TeamsOutcome::GivenUp);
         if is_finished {
@@ -182,7 +182,7 @@ impl Retire {
             }
             None => {
                 let old = self.ask(context).await?;
-                let former_colleagues = former::list(&context.client, None).await;
+                let former_colleagues = former::list(&context.client).await;
                 context.client.shutdown().await;
                 let (new, rooms) = Box::pin(self.make_new_profile(context, config, &next)).await?;
                 block_in_place(|| Retiring::begin(old, new, rooms, former_colleagues, directory, &next_directory))?
@@ -352,13 +352,10 @@ impl Retire {
         retiring: &Retiring,
     ) -> Result<Result<(), Problem>, Failure> {
         let old = retiring.old;
-        let roll = match members_to_invite(context, room, invited, latest, old).await {
+        let roll = match members_to_invite(context, room, invited, latest, retiring).await {
             Ok(roll) => roll,
             Err(problem) => return Ok(Err(problem)),
         };
-        for warning in former_colleagues_in(&roll, room, retiring) {
-            context.notice(warning).await?;
-        }
         if !self.yes {
             tell(context, roll.reports(|members| PrivateReport::Remaining { room: room.clone(), members })).await?;
             let question = Question::yes_or_no("invite these people to the new room?", Consent::Required);
@@ -394,7 +391,7 @@ async fn members_to_invite(
     room: &RoomName,
     invited: Vec<Person>,
     latest: Option<LatestRoom>,
-    old: AuthorId,
+    retiring: &Retiring,
 ) -> Result<Roll, Problem> {
     let node = &context.client;
     let mut removed = Vec::new();
@@ -410,15 +407,17 @@ async fn members_to_invite(
     }
     node.open_room(room).await?;
     let removed_authors: Vec<_> = removed.iter().map(|(member, _)| member.author).collect();
-    let candidates = node.candidates(room, &removed_authors, &others).await?;
-    let without_old_key = candidates.into_iter().filter(|(member, _)| member.author != old);
+    let mut candidates = node.candidates(room, &removed_authors, &others).await?;
+    candidates.retain(|(member, _)| member.author != retiring.old);
+    // The new key is in no team yet, so only the old profile knew who has left one.
+    for (member, exclusion) in &mut candidates {
+        let former_colleague = retiring.former_colleague(member.author);
+        if former_colleague.is_some_and(|known| known.teams.is_empty()) {
+            exclusion.get_or_insert(Exclusion::LeftTeam);
+        }
+    }
     // The node's list omits the removed, but the roll names them among those who stay behind.
-    Ok(without_old_key.chain(removed).collect())
-}
-
-fn former_colleagues_in(roll: &Roll, room: &RoomName, retiring: &Retiring) -> Vec<String> {
-    let found = roll.members.iter().filter_map(|member| retiring.former_colleague(member.author));
-    found.map(|known| former::notice(known, Some(room))).collect()
+    Ok(candidates.into_iter().chain(removed).collect())
 }
 
 /// Says that this run has only continued an earlier one.

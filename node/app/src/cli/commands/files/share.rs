@@ -107,8 +107,9 @@ impl Share {
         let opened = context.execute(context.execution_in(None), Command::WriteTo(self.target.clone())).await?;
         // The node's name for a conversation may differ from the typed one.
         let target = opened.current.unwrap_or_else(|| self.target.clone());
-        let may_ask = !self.yes;
-        context.review_text(&target, &self.caption, may_ask).await?;
+        if !self.yes {
+            context.review_text(&target, &self.caption).await?;
+        }
         if context.has_person() && target.is_public() && opened.is_new_room {
             context.notice(warnings::new_room(&target)).await?;
         }

@@ -69,8 +69,8 @@ pub(crate) enum PrivateVerb {
     },
     /// Remove people from a private room
     ///
-    /// Creates a new room, and invites all other members. Until they accept, the removed people can still read what
-    /// they write. For a team, use `distchat team remove`.
+    /// Creates a new room, and invites all other members. Until they hear of it, the removed people can still read
+    /// what they write. For a team, use `distchat team remove`.
     ///
     /// For a team's private room, creates an empty one with the other members. The old room stays, and its members are
     /// asked before they write there.
@@ -103,12 +103,15 @@ pub(crate) enum PrivateVerb {
         #[arg(short, long)]
         yes: bool,
     },
-    /// Ignore a removal or a move, and stay in the old private room
+    /// Go on writing where somebody who was removed can still read
     ///
-    /// You are not told of it again. If you are already in the new room, name the old room to stop waiting for the
-    /// other members to follow. In a team's private room, this also ends the warnings about former members.
+    /// A private room refuses messages after a member has moved on from it. It also does so, as do direct messages, while
+    /// a former colleague or a replaced key can read them. This ends that.
+    ///
+    /// If you are already in the new room, name the old room to stop waiting for the other members to follow. In a
+    /// team's private room, this ends the warnings about former members.
     Dismiss {
-        /// The private room, such as p/team
+        /// The private room or the person, such as p/team or dm/bob
         #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
         target: RoomName,
     },

@@ -169,8 +169,12 @@ impl<'a> NodelessContext<'a> {
             "--name {name} creates a separate identity with no teams or messages, which the icon does not open. To set \
              the name that others see, use --nick {name} instead"
         ));
-        let question =
-            Question::yes_or_no("create a separate identity?", Consent::Assumed { fallback: "it is created" });
+        // A script that gives `--name` means it.
+        if !Answers::new(self.args.json).is_person() {
+            return Ok(());
+        }
+        let consent = Consent::Withheld { fallback: "nothing is created" };
+        let question = Question::yes_or_no("create a separate identity?", consent);
         if self.agrees(&question).await? { Ok(()) } else { Err(Failure::usage("nothing was created".to_owned())) }
     }
 
@@ -188,8 +192,6 @@ impl<'a> NodelessContext<'a> {
         let joining = async {
             resolved?;
             context.warn_of_profile().await?;
-            let named = if context.args.rooms_are_given { context.args.rooms.clone() } else { Vec::new() };
-            context.review_rooms(named).await?;
             web::join_rooms(&mut context, None).await
         };
         let joined = joining.await;

@@ -137,7 +137,6 @@ impl Web {
         };
         if let Some(room) = &self.guests {
             secret::check_room(&context.client, room).await?;
-            context.review_rooms(vec![room.clone()]).await?;
         }
         let events = context.client.events().await;
         join_rooms(context, self.guests.clone()).await?;

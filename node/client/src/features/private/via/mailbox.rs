@@ -48,7 +48,11 @@ pub(crate) async fn exchange_within(node: &Client, patience: Duration) {
 /// Fetches the mail if a conversation is with somebody unknown, who may have joined while this profile was away.
 pub async fn look_for(node: &Client, room: &RoomName) {
     let may_have_mail = room.is_conversation() && node.relays().await.is_ok_and(|relays| !relays.is_empty());
-    if may_have_mail && !room.is_notes() && node.find_person(room.to_string()).await.is_err() {
+    if !may_have_mail || room.is_notes() {
+        return;
+    }
+    let found = node.find_person(room.to_string()).await;
+    if found.is_err_and(|problem| problem.code == "unknown-person") {
         exchange_within(node, Duration::MAX).await;
     }
 }

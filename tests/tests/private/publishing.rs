@@ -1,14 +1,13 @@
-//! What commands say when something private is about to become public, and what they never print.
+//! Commands refuse to make something private public, and never print a secret.
 
 use distchat_tests::{
     Launch, Machine, Terminal,
     helpers::{
-        chats::pair,
-        command::{run, texts},
-        private::{create_private_team, invitation_to},
+        command::{assert_has, attempt, run, run_plain, texts},
+        private::invitation_to,
         screen::enter,
-        team::create_team,
-        wait::greet,
+        team::{create_room, create_team},
+        wait::eventually,
     },
 };
 
@@ -23,64 +22,68 @@ fn profile() -> (Launch, String) {
 }
 
 #[track_caller]
-fn stderr(launch: &Launch, command: &[&str], input: &str) -> String {
-    let finished = launch.clone().without_rooms().options(command).run(input.as_bytes());
-    assert_eq!(finished.code, Some(0), "{finished:?}");
-    finished.stderr.concat()
+fn refusal(launch: &Launch, command: &[&str], input: &str) -> String {
+    run_plain(launch, command, input, 2)
 }
 
 #[test]
-#[ignore = "slow"]
-fn public_namesake_of_a_private_room_is_named_as_public() {
-    let (mut ann, bob) = pair(&Machine::loopback(), &["general"]);
-    greet(&[&ann, &bob]);
-    create_private_team(&[&ann]);
-    run(ann.launch(), &["send", "dm/bob", "hi"]);
-    let launch = ann.launch().clone().options(["--linger", "0"]);
-    for (command, alias) in [
+fn script_with_a_private_room_starts_no_public_one() {
+    let (ann, _) = profile();
+    for (command, hint) in [
         (&["send", "team", "x"][..], "p/team"),
-        (&["edit", "team", "y"], "p/team"),
-        (&["share", "team", "--as", "empty"], "p/team"),
-        (&["tail", "team"], "p/team"),
-        (&["files", "team"], "p/team"),
-        (&["search", "y", "--room", "team"], "p/team"),
         (&["send", "p", "team", "x"], "p/team"),
         (&["send", "p:team", "x"], "p/team"),
-        (&["send", "@bob", "x"], "dm/bob"),
+        (&["share", "team", "--as", "empty"], "p/team"),
+        (&["hook", "add", "team", "ci"], "p/team"),
+        (&["send", "whales", "x"], "a new public room"),
     ] {
-        let said = launch.clone().without_rooms().options(command).run(b"").stderr.concat();
-        assert!(said.contains("is a public room") && said.contains(alias), "{command:?}: {said}");
+        let said = refusal(&ann, command, "");
+        assert!(said.contains(hint) && said.contains("--yes"), "{command:?}: {said}");
     }
-    ann.stop();
-    assert!(stderr(&launch, &["send", "team", "z"], "").contains("your private room is p/team"));
-    for room in ["general", "p/team"] {
-        assert!(!stderr(&launch, &["send", room, "x"], "").contains("public"));
-    }
-    assert_eq!(texts(&launch, "team")[0], "y", "scripts keep their effect");
+    let rooms = run(&ann, &["rooms"]);
+    assert_eq!(rooms[0]["rooms"].as_array().unwrap().len(), 1, "{rooms:?}");
+
+    run(&ann, &["send", "team", "on purpose", "--yes"]);
+    run(&ann, &["send", "team", "and from then on"]);
+    assert_eq!(texts(&ann, "team"), ["on purpose", "and from then on"]);
 }
 
 #[test]
-#[ignore = "slow"]
-fn text_with_an_invitation_is_sent_with_a_warning() {
+fn script_of_a_team_guesses_no_room() {
+    let machine = Machine::loopback();
+    let [ann, bo] = ["ann", "bo"].map(|name| machine.chat(name).start());
+    create_team(&[&ann, &bo], "");
+    let ann = ann.launch();
+    run(ann, &["team", "room", "acme/hr"]);
+    for (room, hint) in [("acme-hr", "acme/hr"), ("hr", "acme/hr"), ("salaries", "a new public room"), ("@bo", "dm/bo")] {
+        assert_has(&refusal(ann, &["send", room, "secret"], ""), hint);
+    }
+
+    let private = create_room(ann, "acme/deal", &[]);
+    run(bo.launch(), &["team", "room", "acme/deal"]);
+    eventually("ann has the open room", || attempt(ann, &["send", "acme/deal", "open", "--yes"]).code == Some(0));
+    assert_has(&refusal(ann, &["send", "acme/deal", "secret"], ""), &private);
+    assert_eq!(texts(ann, "acme/deal"), ["open"]);
+}
+
+#[test]
+fn text_with_an_invitation_needs_yes() {
     let (ann, invitation) = profile();
+    run(&ann, &["send", "general", "back in ~5 minutes", "--yes"]);
+    let id = run(&ann, &["history", "general"])[0]["id"].as_str().unwrap().to_owned();
     let text = format!("join {}.", invitation.to_uppercase());
     for (command, input) in [
-        (&["send", "general", &text][..], ""),
-        (&["send", "general"], &text),
-        (&["send", "general", "--lines"], &text),
-        (&["edit", "general", &text], ""),
-        (&["share", "general", "--as", "empty", "--caption", &text], ""),
+        (&["send", "general", &text][..], String::new()),
+        (&["send", "general"], text.clone()),
+        (&["edit", "general", "--id", &id, &text], String::new()),
+        (&["share", "general", "--as", "empty", "--caption", &text], String::new()),
+        (&["send", "general", "--lines"], format!("before\n{text}\nafter\n")),
     ] {
-        assert!(stderr(&ann, command, input).contains("has an invitation"), "{command:?}");
+        assert_has(&refusal(&ann, command, &input), "has an invitation");
     }
-    assert_eq!(texts(&ann, "general")[..3], [&*text; 3]);
-    assert!(!stderr(&ann, &["send", "general", "back in ~5 minutes"], "").contains("invitation"));
-
-    run(&ann, &["team", "create", "acme"]);
-    let invited = run(&ann, &["team", "invite", "acme"]);
-    let invitation = invited.iter().find_map(|object| object["invitation"].as_str()).unwrap();
-    assert!(stderr(&ann, &["send", "general", invitation], "").contains("`team cancel TEAM INVITATION`"));
-    run(&ann, &["team", "cancel", "acme", invitation]);
+    assert_eq!(texts(&ann, "general"), ["back in ~5 minutes", "before", "after"]);
+    run_plain(&ann, &["send", "general", "--lines", "--yes"], &text, 0);
+    assert_eq!(texts(&ann, "general").last(), Some(&text));
 }
 
 #[test]
@@ -96,7 +99,7 @@ fn mangled_invitation_opens_no_public_room() {
             assert!(!said.contains(&secret(&invitation)[..20]), "{said}");
         }
     }
-    assert!(stderr(&ann, &["send", secret(&invitation), "x"], "").contains("is a public room"));
+    assert_has(&refusal(&ann, &["send", secret(&invitation), "x"], ""), "is a public room");
 }
 
 #[test]
@@ -147,6 +150,7 @@ fn person_is_asked_before_posting_in_a_new_public_namesake() {
         ("send acme secret", "acme/general"),
         ("send general secret", "acme/general"),
         ("share plans --as secret", "p/plans"),
+        ("send whales x", "a new public room"),
     ] {
         let mut terminal = start(line);
         assert!(terminal.wait_text("[y/N]").contains(meant), "{line}");
@@ -157,29 +161,28 @@ fn person_is_asked_before_posting_in_a_new_public_namesake() {
     terminal.wait_text("[y/N]");
     terminal.send_bytes(b"y\rtyped\r\x04");
     assert_eq!(terminal.wait_exit(), Some(0));
-    for line in ["send ana again", "send whales x"] {
-        assert_eq!(start(line).wait_exit(), Some(0), "{line}");
-    }
+    assert_eq!(start("send ana again").wait_exit(), Some(0));
     assert_eq!(texts(&launch, "ana"), ["typed", "again"]);
-    assert!(stderr(&launch, &["send", "@ana", "script"], "").contains("dm/ana-lopez"));
+    assert_has(&refusal(&launch, &["send", "@ana", "script"], ""), "dm/ana-lopez");
 }
 
 #[test]
-fn script_in_a_terminal_is_not_asked() {
+fn script_in_a_terminal_is_refused_and_not_asked() {
     let (launch, _) = profile();
     let script = "cd; distchat send team hi --linger 0; a=$?; echo other >file; distchat backup file --force; b=$?
         distchat restore file; c=$?; distchat send team apt install -y jq; d=$?
         distchat send team apt install --yes jq; echo codes $a $b $c $d $?";
     let mut shell = launch.shell("sh");
     shell.args(["-c", script]);
-    let screen = Terminal::run(launch.clone(), shell, (300, 40)).wait_text("codes 0 0 2 2 2");
+    let screen = Terminal::run(launch.clone(), shell, (300, 40)).wait_text("codes 2 0 2 2 2");
     assert!(screen.contains("your private room is p/team"));
     assert!(screen.contains("Use only one of the two"));
-    assert_eq!(texts(&launch, "team"), ["hi"]);
+    assert!(screen.contains("--yes may be a word of the text"));
+    assert_eq!(attempt(&launch, &["history", "team"]).code, Some(8));
 
     // As `ssh -t` starts it.
     run(&launch, &["private", "plans"]);
     let mut remote = Terminal::start(launch.clone().plain().options(["send", "plans", "hi"]), (300, 40));
     remote.wait_text("your private room is p/plans");
-    assert_eq!(remote.wait_exit(), Some(0));
+    assert_eq!(remote.wait_exit(), Some(2));
 }
