@@ -98,7 +98,7 @@ pub fn assert_refused(launch: &Launch, words: &[&str], why: &str) {
 /// Returns the lines of a room with those of its earlier rooms.
 #[track_caller]
 pub fn whole_history(launch: &Launch, room: &str) -> Vec<Value> {
-    run(launch, &["history", room, "--earlier", "-n", "10000"])
+    run(launch, &["history", room, "-n", "10000"])
 }
 
 #[track_caller]

@@ -242,7 +242,8 @@ fn line_mode_notes_a_new_name_and_a_new_topic() {
 #[test]
 fn nick_of_a_command_renames_nobody() {
     let ann = Machine::loopback().chat("default").options(["--linger", "0"]);
-    let nick_of_post = |nick: &str| command::run(&ann, &["send", "general", "hello", "--nick", nick])[0]["nick"].clone();
+    let nick_of_post =
+        |nick: &str| command::run(&ann, &["send", "general", "hello", "--nick", nick])[0]["nick"].clone();
     assert_eq!(nick_of_post("ann"), "ann", "a profile without a name takes it");
     assert_eq!(nick_of_post("cron"), "ann");
     let chat = ann.clone().room("general").start();

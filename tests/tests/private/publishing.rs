@@ -55,7 +55,8 @@ fn script_of_a_team_guesses_no_room() {
     create_team(&[&ann, &bo], "");
     let ann = ann.launch();
     run(ann, &["team", "room", "acme/hr"]);
-    for (room, hint) in [("acme-hr", "acme/hr"), ("hr", "acme/hr"), ("salaries", "a new public room"), ("@bo", "dm/bo")] {
+    for (room, hint) in [("acme-hr", "acme/hr"), ("hr", "acme/hr"), ("salaries", "a new public room"), ("@bo", "dm/bo")]
+    {
         assert_has(&refusal(ann, &["send", room, "secret"], ""), hint);
     }
 

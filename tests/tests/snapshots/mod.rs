@@ -1,7 +1,7 @@
 //! What every command prints and returns: on a pipe, with `--json`, and at a terminal.
 //!
 //! Each file in `scenes/` is a list of commands, which run on the profiles of release 0.6. `expected/` has their output. Scripts
-//! rely on exit codes, on JSON and on a piped stdout, so those may only gain something. After a change on purpose,
+//! rely on exit codes, on JSON and on a piped stdout, so a break of those needs an upgrade step in the changelog. After a change on purpose,
 //! `INSTA_UPDATE=always cargo test --test main snapshots:: -- --ignored` writes the files again.
 
 mod masks;

@@ -203,7 +203,8 @@ impl<'a> Look<'a> {
         let is_thief = self.player.model.computers[&self.computer].stolen_at.is_some();
         let is_named = names_as_reader(&self.player.sent[&word].warnings, self.computer.owner.name());
         // Only a team's private room still takes a post that it knows the wrong person to read.
-        let is_private_team_room = matches!(post.room, Room::Team(number) if self.player.model.rooms[&number].stays.is_some());
+        let is_private_team_room =
+            matches!(post.room, Room::Team(number) if self.player.model.rooms[&number].stays.is_some());
         let was_warned = is_private_team_room && since.is_some() && is_named && !is_thief;
         if is_here && !was_warned {
             self.report(Kind::Leaked, Breach::Leaked { post, since }, &format!("has {post:?}"));

@@ -8,7 +8,7 @@ use std::{
 use distchat_tests::{
     Browser, Launch, Machine, Terminal,
     helpers::{
-        command::{assert_has, attempt, find_line, first_of_kind, run, run_plain, texts},
+        command::{assert_has, attempt, find_line, first_of_kind, latest_own_id, run, run_plain, texts},
         disk::files_below,
         files::{get, share},
         page::Server,
@@ -71,7 +71,7 @@ fn export_has_what_members_see_and_names_the_rest() {
     run(ann.launch(), &["team", "hide", GENERAL, "--id", &hidden]);
     share(ann.launch(), GENERAL, "../../../../a #1.txt", b"small");
     share(ann.launch(), GENERAL, "zqname.txt", b"zqcontent");
-    run(ann.launch(), &["delete", GENERAL]);
+    run(ann.launch(), &["delete", GENERAL, "--id", &latest_own_id(ann.launch(), GENERAL)]);
     // Ann does not fetch a large file unasked.
     let share_large = |name: &str, content: &[u8]| {
         share(bob.launch(), GENERAL, name, content);

@@ -58,7 +58,7 @@ pub(crate) struct Args {
     pub(crate) config: Option<PathBuf>,
 
     /// Room to open; may be repeated, and what you type goes to the first; without it, the full-screen chat opens the
-    /// rooms that you were in
+    /// rooms that you were in; with a team, a chat begins there, and a pipe posts nothing
     #[arg(long = "room", value_name = "NAME", default_value = "lobby", value_parser = room_name::parse)]
     pub(crate) rooms: Vec<RoomName>,
 
@@ -128,7 +128,8 @@ pub(crate) struct Args {
     #[arg(long)]
     pub(crate) stay: bool,
 
-    /// Before exiting, wait this long for another computer or the relay to receive your messages; at most a day
+    /// Before exiting, wait this long for another computer or the relay to receive your messages; at most a day. With 0,
+    /// this computer is enough: a command waits for nobody
     #[arg(long, value_name = "SECS", default_value = "3", value_parser = seconds, allow_negative_numbers = true)]
     pub(crate) linger: Duration,
 

@@ -268,7 +268,10 @@ fn output_format(args: &Args) -> OutputFormat {
 async fn open(mut args: Args, front_end: FrontEnd) -> Result<(Client, Args), Failure> {
     // `retire` stays offline, so that no message of a thief arrives before it has listed the last genuine ones.
     let is_retiring = matches!(args.verb, Some(Verb::Retire(_)));
-    let only_reads = matches!(&args.verb, Some(Verb::History(history)) if !history.syncs());
+    let only_reads = match &args.verb {
+        Some(Verb::History(history)) => !history.needs_other_rooms(args.linger),
+        _ => false,
+    };
     let may_end_invitations = matches!(&args.verb, Some(Verb::Team(team)) if team.may_end_invitations());
     let config = builder(&args).offline(is_retiring).defer_rooms(only_reads).defer_joins(may_end_invitations);
     // These commands run unattended for long. If they start the node, a daemon that comes later must be able to take it over.

@@ -1,5 +1,7 @@
 //! `distchat history`: a room's messages, page by page.
 
+use std::time::Duration;
+
 use clap::Args;
 use distchat_client::base::units::Moment;
 use distchat_client::execute::slash::room_name;
@@ -40,8 +42,9 @@ pub(crate) struct History {
 
 impl History {
     /// Whether the node's other rooms may be needed for catching up: they bring direct messages, and news of a team.
-    pub(crate) fn syncs(&self) -> bool {
-        self.catch_up.sync || !self.target.is_public()
+    pub(crate) fn needs_other_rooms(&self, linger: Duration) -> bool {
+        let catches_up_briefly = !linger.is_zero();
+        self.catch_up.sync || (catches_up_briefly && !self.target.is_public())
     }
 
     pub(super) fn command(&self) -> Command {

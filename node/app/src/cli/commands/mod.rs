@@ -228,10 +228,10 @@ impl Verb {
             Self::Line(_) => written_room,
             _ => None,
         };
-        if let Some(room) = posted_in {
-            if let Some(why) = Box::pin(groups::explain_new(&context.client, room)).await {
-                context.notice(why).await?;
-            }
+        if let Some(room) = posted_in
+            && let Some(why) = Box::pin(groups::explain_new(&context.client, room)).await
+        {
+            context.notice(why).await?;
         }
         let linger = context.args.linger;
         let time_for_files = match self {
@@ -307,6 +307,8 @@ impl Verb {
         use private::PrivateVerb::{Invite, Move, Remove, Via};
         match self {
             Self::Send(send) => Some(Written::Messages(&send.target)),
+            // `--wait` has seen a holder, who may be gone by now.
+            Self::Share(share) if share.wait > 0 => None,
             Self::Share(share) => Some(Written::Files(&share.target)),
             Self::Line(_) if self.writes() => room.map(Written::Messages),
             Self::Private(Via { target, .. }) => Some(Written::Messages(target)),

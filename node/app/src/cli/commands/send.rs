@@ -18,7 +18,8 @@ use crate::cli::terminal::stdin;
 
 /// Send a message to a room or a person.
 ///
-/// Exit code 0 means that the message is saved on this computer. With --wait N, it also means that N other members have
+/// Exit code 0 means that another computer or the relay has the message, that distchat keeps running, or that nobody else
+/// is in the room. With 7, it is saved only here: do not send it again. With --wait N, 0 means that N other members have
 /// saved it.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Send {

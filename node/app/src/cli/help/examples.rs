@@ -56,7 +56,7 @@ pub(super) const COMMANDS: &[(&str, &str)] = &[
     ("distchat team invite acme ana bo", "send Ana and Bo their own"),
     ("distchat team room acme/deal --private", "only for people you choose"),
     ("distchat team room acme/alerts --keep 30d", "with disappearing messages"),
-    ("distchat team remove acme cy --fetch", "first download what only Cy has"),
+    ("distchat team remove acme cy --fetch", "wait for all files that only Cy has"),
     ("distchat team replace acme bo KEY", "after Bo has lost a computer"),
     ("distchat team list", ""),
     ("distchat team invitations acme", ""),

@@ -52,12 +52,13 @@ pub(super) const EXIT_CODES: &[(&str, &str)] = &[
     (
         "2",
         "An invalid option or argument, also in the environment or the configuration file; a message that is empty or \
-         too long; a link code that is wrong, used or refused; a key that was replaced; a team refuses an invitation \
+         too long, or could reach the wrong reader; a link code that is wrong, used or refused; a key that was replaced; a team refuses an invitation \
          or a change, or does not exist; `devices --forget`: that computer is connected",
     ),
     (
         "3",
-        "Another program is using the profile, and cannot share it; `web`, `relay`: one is already running; \
+        "Another program is using the profile, and cannot share it, or has other options; `web`, `relay`: one is \
+         already running; \
          `tail --cursor`: another program is using that file",
     ),
     ("4", "The profile's key cannot be read or written"),

@@ -18,7 +18,7 @@ use crate::features::team::groups::Addressees;
 use crate::features::team::{hiding, mentions};
 use crate::features::{catch_up, devices};
 use crate::model::command::{Command, KEY_CHOSEN_LATER};
-use crate::model::question::{addressee, new_key};
+use crate::model::question::{Consent, Question, addressee, new_key};
 use crate::model::report::{COPIES_STAY, Report};
 use crate::rpc::{Client, Problem, Room};
 
@@ -91,14 +91,6 @@ pub(super) async fn change_line(run: &mut Run, post: Post, id: Option<String>) -
     }
     post_in(run, &room, post, id.as_deref()).await?;
     run.policy().waiting.linger(&node).await;
-
-    let name = room.name();
-    // Members have moved on from an earlier room, so a change there may not reach them soon.
-    let is_alone = node.room_info(name).is_none_or(|info| info.peers == 0);
-    if is_alone && is_earlier_room(&node, name).await && !room.delivered().await? {
-        let notice = format!("nobody else is in {name} now: the others keep the message until you are online together");
-        run.notice(notice).await;
-    }
     Ok(())
 }
 
@@ -146,7 +138,7 @@ fn question_of_latest(post: Post, latest: &Line) -> Question {
     let verb = if matches!(post, Post::Edit { .. }) { "change" } else { "delete" };
     let prompt = format!("{verb} your message \"{}\"?", excerpt(latest, SHORT_EXCERPT));
     let unchanged = format!("nothing was changed; a script needs --id, here --id {}", latest.key.id.short());
-    let consent = question::Consent::RequiredInTime { fallback: "nothing is changed" };
+    let consent = Consent::RequiredInTime { fallback: "nothing is changed" };
     let question = Question::yes_or_no(prompt, consent).unchanged(unchanged).without_yes_flag();
     question.answer(verb, Command::ChangeLine { post, id: Some(latest.key.id.to_string()) })
 }

@@ -90,7 +90,7 @@ pub enum TeamAction {
         /// Names or keys, one in each argument
         #[arg(required = true)]
         who: Vec<String>,
-        /// First download the files that only they have; they stay members meanwhile
+        /// Wait for all files that only they have, and not just for 10 seconds; they stay members meanwhile
         #[arg(long)]
         fetch: bool,
         /// Do not ask

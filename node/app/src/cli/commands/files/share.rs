@@ -29,8 +29,6 @@ use crate::cli::commands::progress::ProgressDisplay;
 
 /// After how long `--wait` says why it waits for a small file.
 const EXPLAIN_WAIT_AFTER: Duration = Duration::from_secs(5);
-const LEFT_BEHIND_HINT: &str =
-    "others can download it while distchat runs here with the room open; --wait 1 waits until somebody has it";
 
 /// Share files or folders in a room.
 ///
@@ -81,7 +79,7 @@ pub(crate) struct Share {
 
     /// Wait until N other members have downloaded the file
     #[arg(long, value_name = "N", default_value_t = 0)]
-    wait: usize,
+    pub(in crate::cli::commands) wait: usize,
 
     /// Stop waiting after this many seconds; with --wait, exit with 7
     #[arg(long, value_name = "SECS", value_parser = units::seconds)]
@@ -131,7 +129,7 @@ impl Share {
         Box::pin(self.pass_on(context, &room, files)).await
     }
 
-    /// Waits for members and for the relay, and says where the files are. Only `--wait` fails if they stay here.
+    /// Waits for members and for the relay, and says where the files are.
     async fn pass_on(&self, context: &mut Context, room: &Room, files: Vec<SharedFile>) -> Result<(), Failure> {
         let keys: Vec<Key> = files.iter().map(|file| file.key).collect();
         let begun = Instant::now();
@@ -146,11 +144,10 @@ impl Share {
         }
 
         let ends_node = context.client.attached_to().is_none();
-        let mut without_holder = Vec::new();
         if ends_node && self.wait == 0 {
             let statuses = deposit::statuses(room, &keys).await?;
             let spent = if context.args.linger_is_given { begun.elapsed() } else { Duration::ZERO };
-            without_holder = linger(context, room, statuses, context.args.linger.saturating_sub(spent)).await?;
+            linger(context, room, statuses, context.args.linger.saturating_sub(spent)).await?;
         }
         if confirmed.is_ok() {
             // Advice would mislead somebody who turns out to be removed.
@@ -161,7 +158,6 @@ impl Share {
         let verdict = Box::pin(verdict(room, &statuses, has_holders)).await;
         for status in statuses {
             let name = status.file.name.clone();
-            let is_left_behind = without_holder.contains(&status.file.key) && !deposit::is_safe(&status);
             let is_interrupted = ends_node && deposit::is_under_way(&status);
             if status.relay.is_some() {
                 report_file(context, FileReport::Deposit { room: room.name().clone(), status }).await?;
@@ -170,8 +166,6 @@ impl Share {
                 context
                     .notice(format!("{name} goes to the relay while a chat or `distchat daemon` has the room open"))
                     .await?;
-            } else if is_left_behind {
-                context.notice(format!("nobody else has {name} yet: {LEFT_BEHIND_HINT}")).await?;
             }
         }
         if let Some(verdict) = verdict {
@@ -324,13 +318,8 @@ async fn wait_for_relay(room: &Room, files: &[Key]) -> Result<(), Problem> {
     deposit::wait(room, &keys, |done| bar.advance_to(done)).await
 }
 
-/// Gives members time to fetch small files before the node ends. Returns the files that no member has.
-async fn linger(
-    context: &Context,
-    room: &Room,
-    statuses: Vec<FileStatus>,
-    time: Duration,
-) -> Result<Vec<Key>, Failure> {
+/// Gives members time to fetch small files before the node ends.
+async fn linger(context: &Context, room: &Room, statuses: Vec<FileStatus>, time: Duration) -> Result<(), Failure> {
     let are_all_safe = statuses.iter().all(deposit::is_safe);
     if are_all_safe {
         // A file is of no use to members who lack their invitation, as those of a new group message do.
@@ -342,14 +331,10 @@ async fn linger(
     // Nobody fetches a file whose message has not reached them.
     let time = if room.delivered().await? { time } else { Duration::ZERO };
     let until = Instant::now() + time;
-    let mut without_holder = Vec::new();
-    for FileStatus { file, .. } in statuses {
-        // Nobody fetches a large file automatically, so its holders are only looked up.
-        let until = if file.size <= AUTO_FETCH { until } else { Instant::now() };
+    // Nobody fetches a large file automatically.
+    for status in statuses.iter().filter(|status| status.file.size <= AUTO_FETCH) {
         let wanted_holders = 1;
-        if share::holders(room, &file, wanted_holders, Some(until), Vec::new()).await?.is_empty() {
-            without_holder.push(file.key);
-        }
+        share::holders(room, &status.file, wanted_holders, Some(until), Vec::new()).await?;
     }
-    Ok(without_holder)
+    Ok(())
 }
