@@ -122,7 +122,7 @@ export class Chat {
       this.#transcript?.jumpToUnread();
       byId("log").focus();
     });
-    const last = this.#firstRoom(state.rooms);
+    const last = this.#firstRoom(state);
     // Setting the room first keeps `open` from taking this for a return to the room, which would end its unread mark.
     this.room = last?.name ?? "";
     this.#showRoomNames();
@@ -197,16 +197,17 @@ export class Chat {
   }
 
   /**
-   * A tab that is loaded again stays in its room. With a team, a new tab begins in no public room, since what the user writes
-   * first is probably meant for colleagues.
-   * @param {State["rooms"]} rooms
+   * A tab that is loaded again stays in its room. With a team, a new tab begins in no public room unless the user has named
+   * rooms, since what they write first is probably meant for colleagues.
+   * @param {State} state
    */
-  #firstRoom(rooms) {
+  #firstRoom({ rooms, names_rooms: namesRooms }) {
     const ofTab = rooms.find(({ name }) => name === this.#tab.get("room"));
     if (ofTab) return ofTab;
     const lastShown = rooms.find(({ name }) => name === this.#remembered.get("room"));
-    if (lastShown && lastShown.kind !== "public") return lastShown;
     const listed = rooms.filter(isListed);
+    if (namesRooms) return lastShown ?? listed[0];
+    if (lastShown && lastShown.kind !== "public") return lastShown;
     const ofTeams = listed.filter(({ name }) => teamNameOf(name));
     return ofTeams.find(({ name }) => name.endsWith("/general")) ?? ofTeams[0] ?? lastShown ?? listed[0];
   }

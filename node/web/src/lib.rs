@@ -71,6 +71,8 @@ pub struct WebOptions {
     /// Whether open pages wait at the last run's port, which then comes before the usual one.
     pub keeps_last_port: bool,
     pub public_url: Option<PublicUrl>,
+    /// Whether the user has named rooms for this run. Otherwise a new tab prefers a team to a public room.
+    pub names_rooms: bool,
     /// The room into which guests are let from the start.
     pub guests: Option<RoomName>,
     pub guest_listen: Option<SocketAddr>,
@@ -96,6 +98,8 @@ struct Web {
     solitude: Mutex<Solitude>,
     uploads: files::Uploads,
     exporter: teams::TeamExporter,
+    /// See [`WebOptions::names_rooms`].
+    names_rooms: bool,
 }
 
 impl Web {
@@ -151,6 +155,7 @@ impl Server {
             roster,
             solitude,
             uploads: files::Uploads::default(),
+            names_rooms: options.names_rooms,
             exporter: teams::TeamExporter::new(options.download_dir),
         });
         if let Some(room) = options.guests {

@@ -53,6 +53,8 @@ pub(super) struct State {
     typing_off: bool,
     /// Whether the node has no inbox and no threads. The page then finds mentions itself.
     old_node: bool,
+    /// Whether the owner has named rooms for this run.
+    names_rooms: bool,
     rooms: Vec<Room>,
 }
 
@@ -225,6 +227,7 @@ fn state(web: &Web, user: &User) -> State {
         hosts,
         typing_off,
         old_node: !web.node.capabilities().inbox,
+        names_rooms: web.names_rooms,
         rooms,
     }
 }

@@ -44,6 +44,7 @@ async fn page_keeps_its_rooms_while_the_node_shuts_down() {
         guest_public_url: None,
         service: None,
         download_dir: None,
+        names_rooms: false,
     };
     let server = Server::bind(node.clone(), options).await.unwrap();
     let address = server.owner.address;

@@ -150,6 +150,7 @@ impl Web {
             port,
             keeps_last_port: is_after_linking,
             public_url,
+            names_rooms: context.args.rooms_are_given || guests.is_some(),
             guests,
             guest_listen,
             guest_public_url,
