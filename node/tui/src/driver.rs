@@ -553,7 +553,6 @@ fn effect_result(finished: Finished) -> Option<EffectResult> {
         }
         Finished::Mentions(notices) if notices.is_empty() => None,
         Finished::Mentions(notices) => Some(EffectResult::MissedMentions(notices)),
-        // These warn of former colleagues who can read the room. The chat shows an alert for that.
         Finished::Transfer(reports) => Some(EffectResult::Transfer(reports)),
         Finished::Command { from, outcome } => Some(EffectResult::Ran { from, outcome }),
     }

@@ -116,9 +116,6 @@ impl Export {
             context.notice(format!("this export lacks {earlier}: export each room")).await?;
         }
         let open_gaps = gaps::of(&context.client, &self.target).await?;
-        if let Some(notice) = gaps::notice(&open_gaps) {
-            context.notice(notice).await?;
-        }
         let readers = if is_private { Readers::Owner } else { Readers::Usual };
         let sink = self.blocking(move || Sink::open(path, readers)).await?;
         let mut messages = self.write(&room, full_name, sink).await?;
@@ -132,7 +129,10 @@ impl Export {
         if file.is_some() || !context.args.json {
             context.say(&Report::Exported { room: self.target.clone(), messages, file }).await?;
         }
-        Ok(())
+        match gaps::notice(&open_gaps) {
+            Some(missing_days) => Err(Failure::unconfirmed(missing_days)),
+            None => Ok(()),
+        }
     }
 
     /// Writes all pages, finishes the sink, and returns the number of messages.

@@ -10,6 +10,7 @@ use crate::base::room_kind::RoomKind;
 use crate::execute::waiting::POLL_INTERVAL;
 use crate::execute::warnings;
 use crate::features::handover::{self, Keeper};
+use crate::features::members;
 use crate::features::nearby::{self, MAX_SEEN_ROOMS};
 use crate::features::private::report::PrivateReport;
 use crate::features::private::via::mailbox;
@@ -26,15 +27,35 @@ pub(super) async fn deliver(run: &mut Run, delivery: DeliveryWait) -> Result<(),
     }
     linger(run.policy().waiting, &room, delivery.last).await;
     if let Some(last) = delivery.last {
-        deposit(run, &room, last).await?;
+        let is_at_relay = deposit(run, &room, last).await?;
         if room.name().is_conversation() {
             report_if_carried(run, &room, last).await?;
+        } else if !is_at_relay {
+            hand_over_repeated(run, &room, last).await?;
         }
     }
     if delivery.is_new_room && !room.name().is_alias() {
         warn_if_alone(run, &room).await?;
     }
     Ok(())
+}
+
+/// A repeated token returns a message of an earlier run, whose receipts are forgotten. So a member must confirm it anew.
+async fn hand_over_repeated(run: &Run, room: &Room, message: Key) -> Result<(), Problem> {
+    let node = room.client();
+    let Some(linger) = run.policy().waiting.for_own_node(node) else { return Ok(()) };
+    let receipts = room.receipts(vec![message]).await?;
+    let is_repeated = receipts.iter().flatten().any(|receipt| receipt.said_before);
+    if linger.is_zero() || !is_repeated || !members::has_others(node, room.name()).await? {
+        return Ok(());
+    }
+    let wanted_receipts = 1;
+    let Ok(confirmed) = timeout(linger, room.on_disks(message, wanted_receipts)).await else {
+        let why =
+            format!("this was saved here before, and nobody in {} is online to confirm that they have it", room.name());
+        return Err(Problem::new("unconfirmed", why));
+    };
+    confirmed.map(drop)
 }
 
 async fn await_receipts(run: &mut Run, room: &Room, delivery: &DeliveryWait) -> Result<(), Problem> {

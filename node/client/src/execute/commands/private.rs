@@ -22,7 +22,6 @@ use crate::features::private::via::{self, RelaySource, Via};
 use crate::features::private::{self, PrivateAction, invitations, roll, secret};
 use crate::features::{catch_up, devices, team};
 use crate::model::command::Command;
-use crate::model::policy::Policy;
 use crate::model::question::{self, Question, addressee, alert};
 use crate::model::report::Report;
 use crate::rpc::{Client, Problem};
@@ -225,36 +224,28 @@ async fn accept(run: &mut Run, which: Option<Secret<String>>) -> Result<(), Prob
     }
 }
 
-/// Returns the question before a switch to a rival successor, for an `/accept` that a person may type from habit: a bare one,
-/// or one with the room's name.
+/// Returns the question before a switch to a rival successor, which a removed person may have made. It concerns an `accept`
+/// that names no sender: a bare one, or one with the room's name.
 async fn question_about_rival(
     node: &Client,
-    policy: Policy,
     current: Option<&RoomName>,
     which: Option<&Secret<String>>,
 ) -> Option<Question> {
-    let is_in_conversation = current.is_some_and(RoomName::is_conversation);
-    match which {
-        None if policy.asks_in_doubt() && !is_in_conversation => alert::before_accepting(node, current).await,
-        // Line mode could only refuse.
-        Some(which) if policy.has_dialogs() => {
-            for room in invitations::replaced_rooms(node, which.expose().trim()).await {
-                if let Some(question) = alert::before_following(node, &room).await {
-                    return Some(question);
-                }
-            }
-            None
+    let Some(which) = which else {
+        // There, a bare `/accept` means the other person.
+        let is_in_conversation = current.is_some_and(RoomName::is_conversation);
+        return if is_in_conversation { None } else { alert::before_accepting(node, current).await };
+    };
+    for room in invitations::replaced_rooms(node, which.expose().trim()).await {
+        if let Some(question) = alert::before_following(node, &room).await {
+            return Some(question);
         }
-        _ => None,
     }
+    None
 }
 
 async fn accept_and_fetch(run: &mut Run, which: Option<Secret<String>>) -> Result<(), Problem> {
     let node = run.node();
-    let current = run.context.current.as_ref();
-    if let Some(question) = question_about_rival(&node, run.policy(), current, which.as_ref()).await {
-        return run.ask(question).await;
-    }
     let Accepted { reports, warning } = match which {
         Some(text) if secret::is_meant(text.expose()) => {
             // A damaged invitation fails below, and must not leave the user with a new name.
@@ -268,7 +259,13 @@ async fn accept_and_fetch(run: &mut Run, which: Option<Secret<String>>) -> Resul
             let why = "this is only a relay's address: an invitation begins with the room's label and a `~`";
             return Err(Problem::new("bad-invitation", why));
         }
-        which => accept_received(run, which).await?,
+        which => {
+            fetch_received(run, which.as_ref()).await?;
+            if let Some(question) = question_about_rival(&node, run.context.current.as_ref(), which.as_ref()).await {
+                return ask_about_rival(run, question).await;
+            }
+            accept_received(run, which).await?
+        }
     };
     let teams: Vec<String> = reports.iter().filter_map(joined_team).collect();
     conclude(run, reports).await?;
@@ -280,21 +277,34 @@ async fn accept_and_fetch(run: &mut Run, which: Option<Secret<String>>) -> Resul
     Ok(())
 }
 
+async fn ask_about_rival(run: &mut Run, question: Question) -> Result<(), Problem> {
+    if run.policy().asks_in_doubt() {
+        return run.ask(question).await;
+    }
+    let facts = question.text.replace('\n', " ");
+    Err(Problem::new("held-back", format!("{facts} Nothing was accepted: name whose invitation you mean")))
+}
+
+/// Lets a node that has just started get what `accept` may mean.
+async fn fetch_received(run: &mut Run, which: Option<&Secret<String>>) -> Result<(), Problem> {
+    let node = run.node();
+    let waiting = run.policy().waiting;
+    let Some(patience) = waiting.for_own_node(&node) else { return Ok(()) };
+    fetch_from_devices(&node, patience).await;
+    // Without a name, the user means the invitation that they have seen, so no newer one is fetched.
+    let means_known_invitation = which.is_none() && !node.invitations().await?.is_empty();
+    if !means_known_invitation {
+        waiting.fetch_mail(&node).await;
+    }
+    if let Some(which) = which {
+        fetch_invitations(run, which, patience).await;
+    }
+    Ok(())
+}
+
 /// Accepts an invitation or a request that was sent to the user.
 async fn accept_received(run: &mut Run, which: Option<Secret<String>>) -> Result<Accepted, Problem> {
     let node = run.node();
-    let waiting = run.policy().waiting;
-    if let Some(patience) = waiting.for_own_node(&node) {
-        fetch_from_devices(&node, patience).await;
-        // Without a name, the user means the invitation that they have seen, so no newer one is fetched.
-        let means_known_invitation = which.is_none() && !node.invitations().await?.is_empty();
-        if !means_known_invitation {
-            waiting.fetch_mail(&node).await;
-        }
-        if let Some(which) = &which {
-            fetch_invitations(run, which, patience).await;
-        }
-    }
     let current = run.context.current.as_ref();
     let meant = invitations::meant(&node, current, which.as_ref()).await;
     if !meant.is_empty() {

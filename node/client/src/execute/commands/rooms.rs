@@ -109,7 +109,7 @@ pub(crate) fn namesake_notice(node: &Client, room: &RoomName) -> Option<Report> 
 pub(super) async fn remember_joined(run: &Run) -> Result<(), Problem> {
     let room = run.outcome.entered.as_ref().or(run.outcome.written_to.as_ref());
     if let Some(room) = room
-        && run.policy().is_person_in_chat()
+        && run.policy().is_person()
     {
         run.context.node.change_state(StateChange::Joined(room.clone())).await?;
     }

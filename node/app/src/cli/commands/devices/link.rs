@@ -148,7 +148,8 @@ impl Link {
         let missing = Box::pin(copying::copy_all(&node, &linked.rooms, &linked.left, self.timeout, linger)).await?;
         if !missing.is_empty() {
             let remedy = format!("before you wipe {}, `export` or `get` there what you need", linked.from);
-            context.notice(format!("not copied to this device: {}; {remedy}", missing.join(", "))).await?;
+            let missing = missing.join(", ");
+            return Err(Failure::unconfirmed(format!("linked, but not copied to this device: {missing}; {remedy}")));
         }
         Ok(())
     }
