@@ -114,8 +114,12 @@ pub(super) fn history() -> Result<()> {
         let mut times = Vec::new();
         for _ in 0..TIMES {
             let begun = Instant::now();
-            let output =
-                profile.launch.clone().options(["history", &profile.first_room, "-n", "1"]).command().output()?;
+            let output = profile
+                .launch
+                .clone()
+                .options(["history", &profile.first_room, "-n", "1", "--linger", "0"])
+                .command()
+                .output()?;
             times.push(begun.elapsed());
             ensure!(String::from_utf8_lossy(&output.stdout).contains(LINE), "the line is missing: {output:?}");
         }

@@ -292,22 +292,25 @@ fn implied_claim(account: &Account, observed: &Observed, invitation: &Pending<'_
     MoveClaim { key, author: from, moved, is_rival: matches!(relation, Some(Relation::Rival(_))) }
 }
 
-/// Dismisses the open moves of a room, and the objections to its readers.
+/// Dismisses the moves of a room. Only if it has none, dismisses the objections to its readers: a move hides those from
+/// the user.
 pub(super) fn dismiss(step: &mut Step<'_>, room: Topic, observed: &Observed) {
     let account = &step.account;
     let Some(entry) = account.rooms.get(room) else { return };
-    let marks = match entry.departure() {
-        Some(_) if entry.has_stopped_waiting() => Vec::new(),
-        // An earlier room has no moves to dismiss. Listing its own mark records that it no longer waits for invitees.
-        Some(_) => vec![entry.name.mark],
-        None => of(account, observed, &invitations::pending(account, observed), entry)
-            .iter()
-            .map(|(mark, _)| *mark)
-            .collect(),
+    let moves = match entry.departure() {
+        Some(_) => Vec::new(),
+        None => of(account, observed, &invitations::pending(account, observed), entry),
     };
-    let mut readers = Vec::from_iter(members::readers(account, observed, room));
-    readers.extend(entry.partner.as_ref().map(|partner| partner.author));
-    objections::dismiss(step, room, &readers, observed);
+    let mut marks: Vec<Mark> = moves.iter().map(|(mark, _)| *mark).collect();
+    // An earlier room has no moves to dismiss. Listing its own mark records that it no longer waits for invitees.
+    if entry.departure().is_some() && !entry.has_stopped_waiting() {
+        marks.push(entry.name.mark);
+    }
+    if moves.is_empty() {
+        let mut readers = Vec::from_iter(members::readers(account, observed, room));
+        readers.extend(entry.partner.as_ref().map(|partner| partner.author));
+        objections::dismiss(step, room, &readers, observed);
+    }
     step.edit(room, |entry| {
         entry.dismissed.extend(marks);
         entry.dismissed.drain(..entry.dismissed.len().saturating_sub(MAX_DISMISSED));

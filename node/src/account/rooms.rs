@@ -37,7 +37,7 @@ pub(crate) struct RoomEntry {
     pub(crate) membership: Membership,
     /// `None` for a private room.
     pub(crate) partner: Option<Partner>,
-    /// The successors that the user does not want to be told of. An earlier room lists its own mark here once it no
+    /// The successors and objections that the user has dismissed. An earlier room lists its own mark here once it no
     /// longer waits for its invitees. An unlisted room lists the ids of its spent invitations, and of what the user has dismissed there.
     pub(super) dismissed: Vec<Mark>,
     /// The invitations in this conversation that the user has declined.
@@ -203,7 +203,7 @@ impl RoomEntry {
         self.partner.is_none() && self.departure().is_none() && self.team.is_none()
     }
 
-    /// Whether this unlisted room is done with the invitation, move, departure or return that has this id.
+    /// Whether this room is done with the objection, invitation, move, departure or return that has this id.
     pub(crate) fn has_spent(&self, id: [u8; 32]) -> bool {
         self.dismissed.contains(&id)
     }

@@ -23,7 +23,6 @@ mod periods;
 mod posting;
 pub(crate) mod presence;
 mod quarantine;
-mod readers;
 mod retirements;
 mod routing;
 mod shared;

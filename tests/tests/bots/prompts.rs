@@ -1,11 +1,11 @@
-//! A script that passes for a person is not stopped by a question.
+//! A script that passes for a person does not hang at a question.
 
 use std::fs;
 
 use distchat_tests::{
     Key, Machine, Terminal,
     helpers::{
-        command::{run, texts},
+        command::{attempt, run, texts},
         files::user_file,
         private::private_room,
         screen::enter,
@@ -48,7 +48,7 @@ fn forced_backup_asks_nothing() {
 
 #[test]
 #[ignore = "slow"]
-fn unanswered_question_gives_up_and_does_what_a_script_gets() {
+fn unanswered_question_gives_up_and_sends_nothing() {
     let with_private_room = || {
         let ann = Machine::loopback().chat("ann");
         private_room(&ann, "team");
@@ -56,7 +56,7 @@ fn unanswered_question_gives_up_and_does_what_a_script_gets() {
     };
     let hesitant = with_private_room();
     let slow = start_as_job(&hesitant, EXEC, &["send", "team", "hi"]);
-    slow.wait_text("[y/N] (after 10 seconds without a key, it is posted there)");
+    slow.wait_text("[y/N] (after 10 seconds without a key, nothing is sent)");
     slow.type_text("y");
 
     let sending = SCRIPTS.map(|(name, script)| {
@@ -72,27 +72,24 @@ fn unanswered_question_gives_up_and_does_what_a_script_gets() {
     let restore = start_as_job(&restoring, EXEC, &["restore", backup.to_str().unwrap()]);
 
     for (name, ann, terminal) in sending {
-        let screen = terminal.wait_text("code 0");
-        let has_given_up = screen.contains("no key was pressed for 10 seconds, so it is posted there");
+        let screen = terminal.wait_text("code 2");
+        let has_given_up = screen.contains("no key was pressed for 10 seconds, so nothing is sent");
         assert_eq!(has_given_up, name != "background", "{name}: {screen}");
-        assert_eq!(texts(&ann, "team"), ["hi"]);
+        assert_eq!(attempt(&ann, &["history", "team"]).code, Some(8));
     }
     assert!(restore.wait_text("code 2").contains("so nothing is changed"));
-    from_stdin.wait_text("no key was pressed");
-    from_stdin.send_bytes(b"typed\r\x04");
-    from_stdin.wait_text("code 0");
-    assert_eq!(texts(&reading, "team"), ["typed"]);
+    assert!(from_stdin.wait_text("code 2").contains("no key was pressed"));
 
     // This one was asked first, and its key has stopped the clock.
     slow.wait_text("type the answer again");
     slow.key(Key::Backspace);
     slow.key(Key::Enter);
     let declined = slow.wait_text("code 2");
-    assert!(declined.contains("nothing was sent") && !declined.contains("--yes"), "{declined}");
+    assert!(declined.contains("nothing was sent"), "{declined}");
 }
 
 #[test]
-fn waiting_input_answers_unless_it_is_the_message() {
+fn waiting_input_answers_no_doubt() {
     let ann = Machine::loopback().chat("ann");
     private_room(&ann, "team");
     let typed_ahead = |command: &[&str], input: &[u8]| {
@@ -102,7 +99,8 @@ fn waiting_input_answers_unless_it_is_the_message() {
         terminal
     };
     typed_ahead(&["send", "team", "secret"], b"\r").wait_text("code 2");
-    typed_ahead(&["send", "team"], b"fed\r\x04").wait_text("code 0");
+    typed_ahead(&["send", "team"], b"y\r\x04").wait_text("code 2");
+    typed_ahead(&["send", "team", "--yes"], b"fed\r\x04").wait_text("code 0");
     assert_eq!(texts(&ann, "team"), ["fed"]);
 
     run(&ann, &["team", "create", "acme", "--linger", "0"]);

@@ -219,7 +219,7 @@ fn a_running_node_changes_its_name_only_when_told_to() {
     assert_eq!(chat.wait_text("from a script").nick, "anna");
     let finished = machine.chat("ann").nick("backup").options(["send", "general", "done"]).run(b"");
     assert_eq!(finished.code, Some(0), "{finished:?}");
-    assert_eq!(chat.wait_text("done").nick, "backup");
+    assert_eq!(chat.wait_text("done").nick, "anna");
     let other = machine.chat("ann").nick("annika").room("general").start();
     assert_eq!(other.say_and_wait("from another window").nick, "annika");
 }

@@ -5,7 +5,7 @@ use distchat_tests::{
     Launch, Machine,
     helpers::{
         chats::pair,
-        command::{assert_has, attempt, has_text, run, run_plain, texts},
+        command::{assert_has, attempt, author, has_text, run, run_plain, texts},
         files::{path_text, user_file},
         private::members,
         relay::{LocalRelay, remote},
@@ -50,8 +50,16 @@ fn writing_fails_while_all_other_members_are_off() {
         assert_stays_here(ann, command);
     }
 
+    // A retry with a token is no success either, until somebody has the message.
+    let retries = [("dm/bob", "1".repeat(32)), ("p/team", "2".repeat(32))];
+    for (room, token) in &retries {
+        for _attempt in 0..2 {
+            run_plain(ann, &["send", room, "once", "--token", token, "--linger", "0.1"], "", 7);
+        }
+    }
+
     bob.restart();
-    run(ann, &["send", "dm/bob", "delivered", "--linger", "30"]);
+    run(ann, &["send", "dm/bob", "once", "--token", &retries[0].1, "--linger", "30"]);
     eventually("Bob gets what was saved", || has_text(&texts(bob.launch(), "dm/ann"), "saved"));
 }
 
@@ -144,4 +152,31 @@ fn syncing_a_mistyped_room_keeps_no_room() {
         assert!(!rooms.contains("genral"), "{rooms}");
         run_plain(&ann, &[command, "genral"], "", 8);
     }
+}
+
+#[test]
+fn invitee_who_has_written_nothing_counts_as_a_member() {
+    let machine = Machine::loopback();
+    let [ann, bob] = ["ann", "bob"].map(|name| machine.chat(name));
+    run(&ann, &["private", "plans"]);
+    run(&ann, &["invite", "p/plans", &author(&bob), "--linger", "0"]);
+    assert_has(&assert_stays_here(&ann, &["send", "p/plans", "hello"]), "nobody else in p/plans");
+}
+
+#[test]
+fn first_answer_in_a_room_is_fetched_before_reading() {
+    let machine = Machine::loopback();
+    let ann = machine.chat("ann");
+    run(&ann, &["send", "general", "anybody there?", "--linger", "0"]);
+    let bob = machine.chat("bob").room("general").start();
+    bob.say_and_wait("here");
+    eventually("Ann reads the answer", || has_text(&texts(&ann, "general"), "here"));
+}
+
+#[test]
+fn only_member_of_a_team_is_in_sync() {
+    let ann = Machine::loopback().chat("ann");
+    run(&ann, &["team", "create", "acme"]);
+    run(&ann, &["send", GENERAL, "alone"]);
+    assert_eq!(run(&ann, &["history", GENERAL, "--sync"])[0]["text"], "alone");
 }

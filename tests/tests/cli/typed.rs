@@ -17,7 +17,7 @@ fn options_and_slash_commands_take_typed_units() {
         let invitation = run(&ann, &["invite", room])[0]["invitation"].as_str().unwrap().parse().unwrap();
         assert_eq!(distchat_crdt::RoomName::lifetime(&invitation), lifetime.parse().ok());
     }
-    run(&ann, &["send", "general", "hello"]);
+    run(&ann, &["send", "general", "hello", "--yes"]);
     assert_eq!(run(&ann, &["history", "general", "--since", "7 Days"])[0]["text"], "hello");
     for words in [["--since", "3/4/2026"], ["--until", "1M"], ["--room-limit", "1,500M"]] {
         let refused = ann.clone().options(["history", "general"]).options(words).refused();

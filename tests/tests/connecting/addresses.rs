@@ -138,7 +138,7 @@ fn tail_says_that_it_may_be_stale_and_sync_catches_up() {
     bob.stop();
     ann.say_and_wait("news");
     let tail = |options: &[&str]| lan.host(1).chat("bob").plain().options(["tail", "lobby"]).options(options).run(b"");
-    let stale = tail(&[]);
+    let stale = tail(&["--linger", "0"]);
     assert!(stale.stdout.last().unwrap().ends_with("old!") && stale.stderr[0].contains("--sync"), "{stale:#?}");
     let fresh = tail(&["--sync"]);
     assert!(fresh.stdout.last().unwrap().ends_with("news") && fresh.stderr.is_empty(), "{fresh:#?}");

@@ -123,9 +123,14 @@ fn members_of_a_private_room_and_of_a_team_find_each_other() {
     one.say("between us");
     other.wait_text("between us");
 
-    let said = run_plain(&hall.launch(CROWD), &["send", &format!("dm/{}", other.author()), "hello"], "", 0);
+    let sent = attempt(&hall.launch(CROWD), &["send", &format!("dm/{}", other.author()), "hello"]);
     // The newcomer may have dialled the addressee before it knew of the hall.
-    assert!(!said.contains("not reachable") || said.contains("a room that you are both in"), "{said}");
+    if sent.code == Some(0) {
+        other.wait_text("hello");
+    } else {
+        assert_eq!(sent.code, Some(7), "{sent:?}");
+        assert!(sent.stderr.concat().contains("a room that you are both in"), "{sent:?}");
+    }
 
     let newcomer = hall.launch(CROWD).room("elsewhere").start();
     eventually("the newcomer is in the hall", || {

@@ -107,7 +107,7 @@ fn kill_of_either_side_leaves_a_device_or_an_unused_profile() {
 fn one_device_writes_nothing_new() {
     let ann = Machine::loopback().chat("ann");
     run(&ann, &["--linger", "0", "private", "team"]);
-    run(&ann, &["--linger", "0", "send", "general", "hello"]);
+    run(&ann, &["--linger", "0", "send", "general", "hello", "--yes"]);
     drop(offer(&ann, &[]));
     assert_eq!(device_count(&ann), 1);
     assert!(run(&ann, &["--linger", "0", "devices"])[0]["devices"][0]["id"].is_null());

@@ -106,6 +106,7 @@ fn messages_to_a_former_colleague_reach_the_desktop() {
     let team = team();
     talk(&team.laptop, &team.bob, ["lunch?", "at noon"]);
     run(&team.laptop, &["team", "remove", "acme", "bob", "--yes"]);
+    run(&team.laptop, &["dismiss", "dm/bob"]);
     run(&team.laptop, &["send", "dm/bob", "good luck"]);
     fetch(&team.desktop, GENERAL);
     assert_eq!(texts(&team.desktop, "dm/bob"), ["lunch?", "at noon", "good luck"]);

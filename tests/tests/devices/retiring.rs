@@ -3,7 +3,7 @@
 use distchat_tests::{
     Chat, Machine, PATIENCE,
     helpers::{
-        command::{author, command, run, texts},
+        command::{assert_refused, author, command, run, texts},
         devices::copy_profile,
         private::create_private_team,
         screen::{SIZE, sit, stop},
@@ -43,7 +43,8 @@ fn contacts_leave_the_old_key_and_see_a_rival_claim() {
     assert_eq!(texts(&lan.host(0).chat("ann-retired"), "dm/bob")[0], "direct");
     assert_eq!(bob.ask("/contacts", "retired")["offered"], serde_json::json!([new]));
     assert!(bob.ask("/msg ann secret", "error")["message"].as_str().unwrap().contains("has replaced their key"));
-    assert_eq!(bob.ask(&format!("/invite {old}"), "error")["code"], "retired");
+    run(bob.launch(), &["private", "fresh"]);
+    assert_refused(bob.launch(), &["invite", "p/fresh", &old], "was replaced, and gets no more messages");
 
     run(&thief, &["send", "general", "send me money"]);
     run(&thief, &["retire", "--yes"]);
@@ -83,22 +84,22 @@ fn repeating_an_interrupted_retirement_keeps_the_new_key_and_moves_the_rooms_on(
     wait_event(&first, "remaining");
     first.kill9();
 
-    let warned =
-        |text| command(&ann, &["send", "p/team", text]).run(b"").stderr.concat().contains("can still read p/team");
-    assert!(warned("too early"));
+    let is_refused =
+        |text| command(&ann, &["send", "p/team", text]).run(b"").stderr.concat().contains("is a replaced key");
+    assert!(is_refused("too early"));
     let mut chat = sit(ann.clone().room("p/team"), SIZE);
-    chat.wait_text("can still read p/team: /remove it");
+    chat.wait_text("is a replaced key, but can still read this");
     stop(&mut chat);
     let mut running = ann.clone().room("p/team").start();
     running.send("/leave p/team");
     running.wait_for("the leave", PATIENCE, |event| event["room"] == "p/team" && event["state"] == "left");
-    assert!(warned("to a room that the running node has to open first"));
+    assert!(is_refused("to a room that the running node has to open first"));
     running.stop();
     assert!(command(&machine.chat("ann-retired"), &["id"]).run(b"").stderr.concat().contains("your key was replaced"));
     let again = run(&ann, &["retire", "--yes"]);
     let moved = again.iter().find(|event| event["event"] == "moved").unwrap()["members"].to_string();
     assert!(moved.contains(&invited) && !moved.contains(&blocked), "{again:?}");
-    assert!(!warned("safe"));
+    assert!(!is_refused("safe"));
     assert_eq!(author(&ann), new);
     assert_eq!(run(&ann, &["retire", "--yes"])[0]["old"], new);
 }
@@ -114,6 +115,7 @@ fn key_that_a_thief_offers_is_not_invited() {
     run(&ann, &["invite", "p/team", &bob]);
     copy_profile(&ann, &thief);
     assert_eq!(command(&thief, &["retire"]).run(b"y\nn\n").code, Some(0));
+    run(&thief, &["dismiss", "p/team"]);
     run(&thief, &["send", "p/team", "it is me"]);
     let bundle = thief.profile_dir().with_extension("bundle");
     run(&thief, &["export", "p/team", "-o", bundle.to_str().unwrap()]);

@@ -84,7 +84,8 @@ fn line_mode_shares_several_files_and_keeps_captions() {
     for (at, (line, expected, told)) in cases.into_iter().enumerate() {
         let ann = machine.chat(&format!("ann{at}")).room("general").options(["--linger", "0"]);
         let mut chat = ann.command().current_dir(&here).spawn().unwrap();
-        writeln!(chat.stdin.take().unwrap(), "/share {line}").unwrap();
+        // A room that stays empty is not listed.
+        writeln!(chat.stdin.take().unwrap(), "hello\n/share {line}").unwrap();
         let output = chat.wait_with_output().unwrap();
         assert!(String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).contains(told), "{line}");
         assert_eq!(shared(&ann), expected, "{line}");

@@ -162,7 +162,7 @@ fn delete_and_edit_show_which_text_went() {
     run(&ann, &["private", "team"]);
     let invitation = invitation_to(&ann, "p/team");
     for text in ["first", "second", &format!("two\nrows \u{1b}[31m {invitation} {}", "x".repeat(5000))] {
-        run(&ann, &["send", "general", text]);
+        run(&ann, &["send", "general", text, "--yes"]);
     }
     let long = said(&["delete", "general", "--id", &latest_own_id(&ann, "general")]);
     assert!(long.contains("is deleted; it was \"two rows "), "{long}");

@@ -59,11 +59,15 @@ fn script_of_a_team_guesses_no_room() {
     {
         assert_has(&refusal(ann, &["send", room, "secret"], ""), hint);
     }
+    assert_has(&refusal(ann, &["--room", "hr"], "secret\n"), "acme/hr");
+    assert_has(&run_plain(ann, &["--room", "acme/hr"], "/join wages\nsecret\n", 1), "a new public room");
+    assert!(texts(ann, "acme/hr").is_empty());
 
     let private = create_room(ann, "acme/deal", &[]);
     run(bo.launch(), &["team", "room", "acme/deal"]);
     eventually("ann has the open room", || attempt(ann, &["send", "acme/deal", "open", "--yes"]).code == Some(0));
     assert_has(&refusal(ann, &["send", "acme/deal", "secret"], ""), &private);
+    assert_has(&refusal(ann, &["--room", "acme/deal"], "secret\n"), &private);
     assert_eq!(texts(ann, "acme/deal"), ["open"]);
 }
 

@@ -104,9 +104,11 @@ fn public_namesake_of_a_private_room_is_pointed_out() {
         answer(&ann, "go to p/team");
         wait_room(&ann, "p/team");
     }
-    for (room, input) in [("general", "/join team\n"), ("team", "")] {
-        let finished = launch.clone().room(room).options(["--linger", "0"]).run(input.as_bytes());
-        assert_eq!(finished.code, Some(0), "{finished:?}");
-        assert!(finished.stderr.concat().contains("it is not p/team"), "{finished:?}");
-    }
+    let script = launch.clone().options(["--linger", "0"]);
+    let refused = script.clone().room("general").run(b"/join team\n");
+    assert_eq!(refused.code, Some(2), "{refused:?}");
+    assert!(refused.stdout.concat().contains("your private room is p/team"), "{refused:?}");
+    let named = script.room("team").run(b"");
+    assert_eq!(named.code, Some(0), "{named:?}");
+    assert!(named.stderr.concat().contains("it is not p/team"), "{named:?}");
 }

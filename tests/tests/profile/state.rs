@@ -61,9 +61,7 @@ fn name_holds_in_rooms_that_are_joined_on_another_day() {
     stop(&mut ann);
     assert_eq!(nick_in(&launch, "new"), "Ann");
 
-    // A script's name stays in its room.
-    assert_eq!(nick_in(&launch.clone().nick("bot"), "alerts"), "bot");
-    assert_eq!([nick_in(&launch, "alerts"), nick_in(&launch, "other")], ["bot", "Ann"]);
+    assert_eq!(nick_in(&launch.clone().nick("bot"), "alerts"), "Ann", "a command renames nobody");
     stop(&mut sit(launch.clone().nick("Anna"), SIZE));
     assert_eq!([nick_in(&launch, "new"), nick_in(&launch, "newer")], ["Anna"; 2]);
 }

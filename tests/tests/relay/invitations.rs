@@ -49,5 +49,5 @@ fn damaged_invitation_joins_nothing_and_is_not_repeated() {
         assert!(said.contains(why) && !said.contains(relay.secret()), "{said}");
     }
     assert!(!run_plain(&bob, &["rooms", "--linger=0"], "", 0).contains("team"));
-    assert_has(&run_plain(&bob, &["send", "general", &relay.address, "--linger=0"], "", 0), "has a relay's address");
+    assert_has(&run_plain(&bob, &["send", "general", &relay.address, "--linger=0"], "", 2), "has a relay's address");
 }

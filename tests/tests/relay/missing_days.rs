@@ -263,7 +263,7 @@ fn new_key_is_told_of_the_days_that_its_computer_has_missed() {
     eventually("the new key is a member", || {
         first_of_kind(&run(&bob, &["team"]), "teams")["teams"][0]["standing"] == "member"
     });
-    assert_has(&sync(&bob, GENERAL, 0), MISSING);
+    assert_has(&sync(&bob, GENERAL, 7), MISSING);
 }
 
 #[test]

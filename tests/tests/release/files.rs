@@ -71,8 +71,14 @@ pub(super) fn assert_replays(launch: &Launch, commands: &Path) {
     let commands = format!("\n{}", fs::read_to_string(commands).unwrap());
     for mut lines in commands.split("\n> ").skip(1).map(str::lines) {
         let command: Vec<&str> = lines.next().unwrap().split(' ').collect();
-        let printed = stable_output(launch, &command);
-        assert_covers(&printed, &lines.map(parse).collect(), &[]);
+        let then: Vec<Value> = lines.map(parse).collect();
+        let mut printed = stable_output(launch, &command);
+        // Outside of a team, a release printed the earlier rooms only on request.
+        let is_earlier = |line: &Value| line["earlier"].is_string();
+        if !then.iter().any(is_earlier) {
+            printed.as_array_mut().unwrap().retain(|line| !is_earlier(line));
+        }
+        assert_covers(&printed, &then.into(), &[]);
     }
 }
 

@@ -120,7 +120,7 @@ fn backup_recipe_restores_the_whole_profile() {
     };
     fs::write(ann.profile_dir().join("of-a-later-release"), "kept").unwrap();
     let daemon = ann.clone().options(["daemon"]).start();
-    output(&ann, &["send", "kitchen", "still in the log"]);
+    output(&ann, &["send", "kitchen", "still in the log", "--yes"]);
     follow(&ann);
     drop(daemon);
 

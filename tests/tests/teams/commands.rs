@@ -129,7 +129,7 @@ fn slips_lead_to_no_dead_end() {
     let [ann, bob] = team_on(&machine, ["ann", "bob"]);
     run(bob.launch(), &["team", "create", "tpyo"]);
     assert_refused(bob.launch(), &["team", "room", "tpyo/dev", "--from", "acme/general"], "only an admin");
-    for command in [&["team", "leave", "tpyo"][..], &["forget", "tpyo/general", "--yes"]] {
+    for command in [&["team", "leave", "tpyo", "--yes"][..], &["forget", "tpyo/general", "--yes"]] {
         run(bob.launch(), command);
     }
     assert_refused(bob.launch(), &["team", "members", "tpyo"], "no team tpyo");

@@ -177,7 +177,7 @@ fn user_is_told_first_that_old_messages_outlast_keep() {
         run(&ann, &[&["private", label][..], keep].concat());
         let target = format!("acme/{label}");
         let source = format!("p/{label}");
-        let said = run_plain(&ann, &["team", "room", &target, "--from", &source, "--keep", "7d"], "", 0);
+        let said = run_plain(&ann, &["team", "room", &target, "--from", &source, "--keep", "7d", "--yes"], "", 0);
         let (before, _) =
             said.split_once(&format!("new messages and files in {target} disappear after 7d")).expect(&said);
         assert_has(before, fate);

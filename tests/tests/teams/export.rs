@@ -53,7 +53,7 @@ fn export_has_what_members_see_and_names_the_rest() {
     run(ann.launch(), &["team", "rename", GENERAL, "<u>Lobby"]);
     run(ann.launch(), &["private", "alerts"]);
     run(ann.launch(), &["send", "p/alerts", "here to stay"]);
-    run(ann.launch(), &["team", "room", "acme/alerts", "--from", "p/alerts", "--keep", "1h"]);
+    run(ann.launch(), &["team", "room", "acme/alerts", "--from", "p/alerts", "--keep", "1h", "--yes"]);
     assert_has(&run_plain(ann.launch(), &["--room", "acme/alerts"], "/topic zqtopic\n/topic\n", 0), "zqtopic");
     run(ann.launch(), &["send", "acme/alerts", "zqfleeting"]);
 

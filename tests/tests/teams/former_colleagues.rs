@@ -66,6 +66,8 @@ fn removed_colleague_gets_nothing_by_name() {
     run(ann.launch(), &["send", "dm/cy", "stay in touch"]);
     cy.wait_text("stay in touch");
     post_text(&hook, "the build is green");
+    assert_has(&run_plain(ann.launch(), &["contacts"], "", 0), LEFT);
+    assert_has(&refusal(&ann, &["team", "invite", "acme", "cy"]), LEFT);
 }
 
 #[test]
@@ -183,7 +185,6 @@ fn private_room_with_a_former_colleague_takes_no_post() {
 
     assert_has(&refusal(&bob, &["send", "p/team", "plans"]), LEFT);
     assert_has(&run_plain(bob.launch(), &["send", "p/team", "--lines"], "plans\n", 2), LEFT);
-    assert_has(&run_plain(bob.launch(), &["contacts"], "", 0), LEFT);
 
     // A new room does not take a former colleague along.
     let moved = run(bob.launch(), &["move", "p/team", "team", "--yes"]);
@@ -203,4 +204,20 @@ fn private_room_with_a_former_colleague_takes_no_post() {
     screen.wait_text("again");
     enter(&screen, "");
     cy.wait_text("on purpose");
+}
+
+#[test]
+fn pipe_writes_to_no_request_that_has_taken_a_later_colleagues_name() {
+    let machine = Machine::loopback();
+    let ann = machine.chat("ann").room("lobby").start();
+    let visitor = machine.chat("visitor").nick("b").room("lobby").start();
+    greet(&[&ann, &visitor]);
+    run(visitor.launch(), &["send", "dm/ann", "hello"]);
+    assert_eq!(wait_event(&ann, "request")["room"], "dm/b");
+    create_team(&[&ann, &machine.chat("miller").nick("B Miller").start()], "");
+
+    let script = ann.launch().clone().without_rooms();
+    assert_eq!(script.clone().room("dm/b").run(b"secret\n").code, Some(2));
+    assert_ne!(script.room("lobby").run(b"/join dm/b\nsecret\n").code, Some(0));
+    assert_eq!(texts(ann.launch(), "dm/b"), ["hello"]);
 }

@@ -92,7 +92,7 @@ fn removed_member_returns_by_a_sent_invitation_but_not_by_an_earlier_one() {
     assert_refused(eve.launch(), &["accept", &spare], "from before");
     assert_kept(&ann, &eve);
 
-    assert_eq!(ann.ask("/team invite acme eve", "team_invitation_sent")["to"], eve.author());
+    assert_eq!(ann.ask(&format!("/team invite acme {}", eve.author()), "team_invitation_sent")["to"], eve.author());
     assert_eq!(wait_event(&eve, "invited")["team"], true);
     run(eve.launch(), &["accept", "ann"]);
     wait_line(&eve, GENERAL, SECRET);

@@ -96,7 +96,8 @@ fn one_command_each_and_one_question_for_each_contact() {
     run(cyd, &["send", "dm/bob", "without a question"]);
     assert_eq!(fetch(bob, "dm/cyd"), ["from a shell", "without a question"]);
 
-    fetch(dan, GENERAL);
+    // Dan may lack older messages that only the others have, which is exit code 7.
+    attempt(dan, &["history", GENERAL, "--sync"]);
     let mut chat = sit(dan.clone().room(GENERAL), (200, 30));
     enter(&chat, "/msg bob from a chat");
     answer(&chat, "use the new key");
@@ -178,7 +179,9 @@ fn admin_gets_an_invitation_to_pass_on_to_a_new_key() {
     let team = team();
     run(&team.ann, &["team", "remove", "acme", "bob", "--yes"]);
     retire(&team.bob);
-    let sent = run(&team.ann, &["team", "invite", "acme", &author(&team.bob), "--linger", "3"]);
+    let unsent = attempt(&team.ann, &["team", "invite", "acme", &author(&team.bob), "--linger", "3"]);
+    assert_eq!(unsent.code, Some(7), "{unsent:?}");
+    let sent: Vec<_> = unsent.stdout.iter().map(|line| serde_json::from_str(line).unwrap()).collect();
     let invitation = string_of(&first_of_kind(&sent, "team_invitation_sent")["invitation"]);
 
     leave_request(&team.bob, &invitation);

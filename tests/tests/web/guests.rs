@@ -236,7 +236,7 @@ fn guest_search_tells_nothing_of_other_rooms_or_mutes() {
     let launch = machine.chat("ann");
     let server = Server::on_loopback(launch.clone());
     run(&launch, &["private", "team"]);
-    run(&launch, &["send", "other", "--nick", "Incognito", "lunch elsewhere"]);
+    run(&launch, &["send", "other", "--nick", "Incognito", "lunch elsewhere", "--yes"]);
     run(&launch, &["send", "p/team", "lunch in private"]);
     run(&launch, &["send", "general", "lunch <b>here</b>"]);
     let mut cem = Browser::open(&machine, &server.guest_url, DESKTOP);

@@ -18,7 +18,7 @@ pub(super) struct Destination {
     has_failed_to_enter: bool,
     /// The refused `/join` of a public room. The user confirms it by entering it again.
     refused_join: Option<String>,
-    /// The default room and the reason not to post there, until the user enters it.
+    /// The first room and the reason not to post there, until the user enters it.
     unchosen: Option<(RoomName, String)>,
     /// The rooms that others have left for a successor, each with its alert.
     moves: BTreeMap<RoomName, Alert>,
@@ -35,14 +35,9 @@ impl Destination {
         self.room.as_ref()
     }
 
-    /// Refuses posts in the public default room, since they may be meant for a team's room.
-    pub(super) fn refuse_posts_in(&mut self, default_room: RoomName, team_room: Option<&RoomName>) {
-        let example = team_room.map_or("TEAM/ROOM", RoomName::as_str);
-        let reason = format!(
-            "this profile has a team, so name the room: `--room {example}`, or `--room {default_room}` for everybody on \
-             this network"
-        );
-        self.unchosen = Some((default_room, reason));
+    /// Refuses posts in a room until the user enters it, since they may be meant for one with fewer readers.
+    pub(super) fn refuse_posts_in(&mut self, room: RoomName, reason: String) {
+        self.unchosen = Some((room, reason));
     }
 
     /// Returns why nothing may be posted in the current room, if the user has not chosen it.
@@ -78,13 +73,11 @@ impl Destination {
         // Line mode takes no answer, so a question ends a command as an error does.
         let has_failed =
             outcome.reports.iter().any(|report| matches!(report, Report::Error { .. } | Report::Question(_)));
-        let is_held_back = |report: &Report| matches!(report, Report::Error { code, .. } if code == "held-back");
-        let has_refused_join = outcome.reports.iter().any(is_held_back);
         if let Some(entered) = &outcome.entered {
             self.unchosen.take_if(|(room, _)| room == entered);
             self.has_failed_to_enter = false;
             self.refused_join = None;
-        } else if (self.is_entering && has_failed) || has_refused_join || outcome.reports.iter().any(offers_group) {
+        } else if (self.is_entering && has_failed) || outcome.reports.iter().any(offers_group) {
             self.has_failed_to_enter = true;
         }
         self.is_entering = false;

@@ -24,7 +24,7 @@ use distchat_client::base::stdio::output::OutputClosed;
 use distchat_client::base::system::signals::Signals;
 use distchat_client::execute::outbox::{Finished, Outbox};
 use distchat_client::execute::review::attempt::{self, LineOrigin};
-use distchat_client::execute::review::{Entry, Facts, Verdict, review};
+use distchat_client::execute::review::{Entry, Facts, Verdict, review, target};
 use distchat_client::execute::session::{self, SessionOptions, TeamStart};
 use distchat_client::execute::{Outcome, profile, slash};
 use distchat_client::features::files::deposit::{AwaitedDeposits, DepositNews};
@@ -253,6 +253,7 @@ impl Session {
             }
         }
         self.avoid_default_room().await;
+        self.check_named_room().await;
         if let Some(state) = &self.person_state
             && let Some(notice) = self.options.resume_new_room(&self.node, state).await
         {
@@ -275,8 +276,25 @@ impl Session {
             self.options.rooms = team_start.room.into_iter().collect();
             self.say_if_any(team_start.notice.map(Report::Notice));
         } else if let Some(default_room) = self.options.rooms.first() {
-            self.destination.refuse_posts_in(default_room.clone(), team_start.room.as_ref());
+            let example = team_start.room.as_ref().map_or("TEAM/ROOM", RoomName::as_str);
+            let reason = format!(
+                "this profile has a team, so name the room: `--room {example}`, or `--room {default_room}` for everybody \
+                 on this network"
+            );
+            self.destination.refuse_posts_in(default_room.clone(), reason);
         }
+    }
+
+    /// A script reads the room that it has named, but cannot post there if the name may mean one with fewer readers.
+    async fn check_named_room(&mut self) {
+        let is_named_by_script = self.options.rooms_are_given && !self.is_person();
+        let Some(room) = self.options.rooms.first().filter(|_| is_named_by_script).cloned() else { return };
+        let reason = match Box::pin(target::namesake(&self.node, &room)).await {
+            Ok(None) => return,
+            Ok(Some(doubt)) => target::refusal_in_pipe(&doubt, &room),
+            Err(problem) => problem.message,
+        };
+        self.destination.refuse_posts_in(room, reason);
     }
 
     fn is_person(&self) -> bool {
@@ -338,7 +356,9 @@ impl Session {
             }
             Ok(Some(Command::Post(Post::Text { text }))) => self.post_text(room, text),
             Ok(Some(command)) => {
-                self.destination.command_started(tries_to_enter);
+                // A public room is refused if it may be mistaken for one with fewer readers.
+                let joins_public_room = matches!(&command, Command::Join(room) if room.is_public());
+                self.destination.command_started(tries_to_enter || joins_public_room);
                 self.outbox.command(room, command);
             }
         }

@@ -110,7 +110,7 @@ pub(super) async fn find(room: &Room, post: &Post, id: Option<&str>, policy: Pol
 
 /// Whether a person may have typed the command, though it looks like a script's. Windows runs the commands of a batch file
 /// exactly like typed ones, so there a terminal is asked before its latest message is changed.
-pub(super) fn may_be_person(policy: Policy) -> bool {
+pub fn may_be_person(policy: Policy) -> bool {
     cfg!(windows) && policy.asking == Asking::InShell(Stdin::Terminal) && policy.is_for_people()
 }
 

@@ -324,7 +324,7 @@ impl TransferJob {
     }
 
     async fn export(&self, request: ExportRequest, reports: &mut Vec<Report>) -> Result<(), Problem> {
-        let activity = format!("exporting {}", request.team.name);
+        let activity = format!("exporting {}", request.team);
         self.tell(Report::Notice(format!("{activity}; /cancel in this room stops that"))).await;
         let progress = watch::Sender::new(ExportProgress::default());
         let mut exporting = Box::pin(export::run(self.room.client(), request, self.download_dir.clone(), &progress));

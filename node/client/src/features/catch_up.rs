@@ -5,6 +5,7 @@ use std::time::Duration;
 use distchat_node::{RoomInfo, RoomName, RoomRelay, RoomState, SyncState};
 use tokio::time::{Instant, sleep};
 
+use crate::base::room_kind::RoomKind;
 use crate::features::private::via::{gaps, mailbox};
 use crate::features::{devices, hall, members};
 use crate::rpc::{Client, Problem};
@@ -110,7 +111,9 @@ enum Activity {
 
 /// Whether anybody could bring news of an open room: a member, a relay or another device of the user.
 pub(crate) async fn could_get_news(node: &Client, name: &RoomName) -> Result<bool, Problem> {
-    if members::has_others(node, name).await? || devices::has_others(node).await {
+    // Outside of teams, whoever knows a room's name may be in it, unknown to the user.
+    let may_have_unknown_members = matches!(RoomKind::of(name), RoomKind::Public | RoomKind::Private);
+    if may_have_unknown_members || members::has_others(node, name).await? || devices::has_others(node).await {
         return Ok(true);
     }
     Ok(!mailbox::of(node, name).await.is_empty())

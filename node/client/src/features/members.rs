@@ -2,6 +2,7 @@
 
 use distchat_node::{AuthorId, Member, RoomName};
 
+use crate::base::room_kind::RoomKind;
 use crate::features::team::private::PrivateRoom;
 use crate::rpc::{Client, Problem, Room};
 
@@ -31,9 +32,10 @@ pub(crate) async fn has_others(node: &Client, name: &RoomName) -> Result<bool, P
     if !others(node, name).await?.is_empty() {
         return Ok(true);
     }
-    if name.is_public() {
+    if RoomKind::of(name) != RoomKind::Private {
         return Ok(false);
     }
-    let successions = node.successions().await?;
-    Ok(successions.iter().any(|succession| succession.room == *name && !succession.awaited.is_empty()))
+    // Whoever has sent or got an invitation need not have written yet.
+    let candidates = node.candidates(name, &[], &[]).await?;
+    Ok(!candidates.is_empty())
 }

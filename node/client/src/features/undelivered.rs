@@ -161,7 +161,7 @@ async fn of_conversations(node: &Client) -> Option<String> {
 }
 
 /// The user's other devices give no receipts that count, so this goes by the room's sync.
-async fn is_on_other_device(node: &Client, name: &RoomName) -> bool {
+pub(crate) async fn is_on_other_device(node: &Client, name: &RoomName) -> bool {
     let is_in_sync = node.room_info(name).is_some_and(|info| info.sync == SyncState::InSync);
     if !is_in_sync {
         return false;

@@ -60,7 +60,7 @@ pub(crate) enum Field {
     Answered(Topic),
     /// Whether the user has declined the invitation with this key.
     Declined(Topic, Key),
-    /// Whether the user has dismissed a move of this room. The second value is no topic, but the hash that names the successor.
+    /// Whether the user has dismissed a move or an objection in this room. The second value is no topic, but its mark.
     /// For an unlisted room, it is the id of an invitation that is spent.
     Dismissed(Topic, Topic),
     /// The name that a device prefers when it learns of a team.

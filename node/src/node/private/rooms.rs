@@ -360,8 +360,8 @@ impl Node {
         Overlay::moves(&*self.inner).await
     }
 
-    /// Dismisses the present [moves](Node::moves) and [wrong readers](Node::wrong_readers) of a private room or a
-    /// conversation, which then takes posts again. Their invitations can still be accepted. For an earlier room,
+    /// Dismisses the present [moves](Node::moves) of a private room, or else its [wrong readers](Node::wrong_readers), as
+    /// in a conversation. The moves' invitations can still be accepted. For an earlier room,
     /// stops waiting for those who have [not followed](Succession::awaited). In a team's private room, also dismisses
     /// its [former members](crate::PrivateTeamRoom::undismissed).
     ///

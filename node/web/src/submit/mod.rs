@@ -284,7 +284,7 @@ impl Caller {
         }
         // `execute` leaves long work on files to its caller. Of that, the page offers only the export of a team.
         if let Some(FileAction::Export(request)) = outcome.transfer {
-            texts.push(self.web.exporter.run(&self.web.node, request.team).await?);
+            texts.push(self.web.exporter.run(&self.web.node, request).await?);
         }
         let has_text = texts.iter().any(|report| !matches!(report, Report::Posted { .. }));
         if has_text {

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use distchat_client::features::files::export::{self, ExportProgress, ExportRequest, ExportScope};
+use distchat_client::features::files::export::{self, ExportProgress, ExportRequest};
 use distchat_client::model::report::Report;
 use distchat_client::rpc::{Client, Problem, operations};
 use tokio::sync::{Mutex, watch};
@@ -22,12 +22,13 @@ impl TeamExporter {
         Self { download_dir, ..Self::default() }
     }
 
-    pub(crate) async fn run(&self, node: &Client, team: ExportScope) -> Result<Report, Problem> {
+    pub(crate) async fn run(&self, node: &Client, request: ExportRequest) -> Result<Report, Problem> {
         let Ok(_running) = self.running.try_lock() else {
             let why = "an export is still running: it appears in the Downloads folder when it is done";
             return Err(Problem::new("too-many-transfers", why));
         };
-        let request = ExportRequest { team, folder: None };
+        // The page saves only among the downloads.
+        let request = ExportRequest { folder: None, ..request };
         let exported = Box::pin(export::run(node, request, self.download_dir.clone(), &self.progress)).await;
         self.progress.send_replace(ExportProgress::default());
         Ok(Report::TeamExported(exported?.into()))

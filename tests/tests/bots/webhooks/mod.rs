@@ -186,7 +186,7 @@ fn hook_does_not_post_to_the_removed() {
     create_private_team(&[&ann, &bob, &eve]);
     // Ann must know Eve by name to remove her, and Bob to invite him.
     greet(&[&ann, &bob, &eve]);
-    assert!(run_plain(bob.launch(), &["hook", "add", "ci", "p/team"], "", 2).contains("comes first"));
+    assert!(run_plain(bob.launch(), &["hook", "add", "ci", "p/team"], "", 2).contains("ci would be a new public room"));
     let url = add_hook(bob.launch(), "p/team", "ci");
     run(ann.launch(), &["remove", "p/team", "eve", "--yes"]);
     wait_event(&bob, "moved_on");

@@ -1,7 +1,7 @@
 //! A direct message goes to the person that its writer means.
 
 use distchat_tests::{
-    Key, Machine, PATIENCE, Terminal,
+    Key, Machine, Terminal,
     helpers::{
         command::texts,
         private::{has_contacts, namesakes},
@@ -34,14 +34,15 @@ fn chat_asks_which_name_is_meant() {
 
 #[test]
 #[ignore = "slow"]
-fn line_mode_stops_a_person_and_tells_a_script() {
+fn line_mode_stops_a_person_and_a_script() {
     let machine = Machine::loopback();
     let [lab, _two, script] = namesakes(&machine);
     let ann = Terminal::start(machine.chat("ann").room("general").env("TERM", "dumb"), WIDE);
     enter(&ann, "/msg lab two hi");
     ann.wait_text("line 1 was not sent: This may be meant for lab (");
     assert!(!has_contacts(&script));
-    script.send("/msg lab two hi");
-    script.wait_told("It is addressed to dm/lab", PATIENCE);
+    assert_eq!(script.ask("/msg lab two hi", "error")["code"], "held-back");
+    assert!(!has_contacts(&script));
+    script.send(&format!("/msg {} two hi", lab.author()));
     lab.wait_text("two hi");
 }

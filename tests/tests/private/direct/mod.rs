@@ -49,10 +49,12 @@ fn direct_message_arrives_once_without_a_common_room_at_any_length() {
     assert_eq!(room_of(&bob, &longest), conversation);
 
     let ann = ann.start();
-    bob.send("/msg ann yes?");
+    // Any stranger can call themselves ann in a request.
+    assert_eq!(bob.ask("/msg ann yes?", "error")["code"], "unknown-person");
+    bob.send(&format!("/msg {} yes?", ann.author()));
     ann.wait_text("yes?");
     ask_until(&bob, "/contacts", "contacts", |answer| answer["contacts"][0]["standing"] == "accepted");
-    assert_eq!(texts(bob.launch(), "dm/ann"), ["psst", &longest, "yes?"]);
+    assert_eq!(texts(bob.launch(), &conversation), ["psst", &longest, "yes?"]);
     assert_eq!(times_shown(&bob, "psst"), 1);
     assert_eq!(times_shown(&bob, &longest), 1);
 }
@@ -147,7 +149,7 @@ fn blocked_key_is_refused_in_person_and_in_envelopes() {
     ann.send("/msg bob let me in");
     // Bob himself holds the envelope.
     wait_event(&ann, "carried");
-    assert_eq!(bob.launch().clone().without_rooms().options(["send", "dm/ann", "no"]).run(b"").code, Some(1));
+    assert_eq!(bob.launch().clone().without_rooms().options(["send", "dm/ann", "no"]).run(b"").code, Some(2));
     assert_eq!(times_shown(&bob, "let me in"), 0);
     bob.ask("/leave dm/ann", "room");
     bob.ask("/unblock ann", "contact");

@@ -226,7 +226,7 @@ fn period_that_cannot_be_opened_stops_no_other_room() {
     let machine = Machine::loopback();
     let ann = machine.chat("ann").options(["--linger", "0"]);
     run(&ann, &["private", "team", "--keep", "30d"]);
-    run(&ann, &["send", "general", "hello"]);
+    run(&ann, &["send", "general", "hello", "--yes"]);
     let mut periods = files_below(&ann.profile_dir().join("periods"));
     periods.retain(|file| file.ends_with("period.sqlite3"));
     fs::remove_file(&periods[0]).unwrap();

@@ -67,7 +67,7 @@ fn invitation_is_sent_on_request() {
 }
 
 #[test]
-fn line_mode_stops_a_person_and_tells_a_script() {
+fn line_mode_stops_a_person_and_a_script() {
     let machine = Machine::loopback();
     let invitation = private_room(&machine.chat("bob"), "team");
     let launch = machine.chat("ann");
@@ -79,9 +79,9 @@ fn line_mode_stops_a_person_and_tells_a_script() {
     assert!(texts(&launch, "general").is_empty());
 
     let finished = launch.clone().room("general").options(["--linger", "0"]).run(format!("{invitation}\n").as_bytes());
-    assert_eq!(finished.code, Some(0), "{finished:?}");
-    assert!(finished.stderr.concat().contains("has an invitation"), "{finished:?}");
-    assert_eq!(texts(&launch, "general"), [invitation]);
+    assert_eq!(finished.code, Some(2), "{finished:?}");
+    assert!(finished.stdout.concat().contains("has an invitation"), "{finished:?}");
+    assert!(texts(&launch, "general").is_empty());
 }
 
 #[test]

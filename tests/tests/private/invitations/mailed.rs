@@ -35,10 +35,11 @@ fn offline(machine: &Machine, name: &str) -> Launch {
 
 #[test]
 #[ignore = "slow"]
-fn every_form_is_accepted_and_warned_of() {
+fn every_form_is_accepted_and_held_back() {
     let machine = Machine::loopback();
     let invitation = invitation(&machine);
     let bob = offline(&machine, "bob");
+    run(&bob, &["send", "general", "hello"]);
     for form in forms(&invitation) {
         let mail = format!("{}\n{form}", "A long mail, with well-known words in it.\n".repeat(200));
         assert_eq!(objects(&bob.clone().options(["accept"]).run(mail.as_bytes()))[0]["room"], "p/q3-café", "{form}");
@@ -89,6 +90,7 @@ fn invitation_with_a_lost_or_escaped_tilde_is_found() {
     let machine = Machine::loopback();
     let invitation = invitation(&machine);
     let bob = offline(&machine, "bob");
+    run(&bob, &["send", "general", "hello"]);
     let (start, end) = secret(&invitation).split_at(10);
     for (tilde, gap) in [("", ""), ("&#126;", ""), ("=7E", ""), ("~", "<wbr>")] {
         let form = format!("q3-café{tilde}{start}{gap}{end}");

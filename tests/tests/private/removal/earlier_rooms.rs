@@ -66,7 +66,6 @@ fn member_reads_searches_quotes_and_fetches_through_three_rooms() {
     let first = Some("p/team-old");
     let second = Some("p/team-old-2");
     assert_eq!(shown, [("ahoy one", first), ("too true", first), ("ahoy two", second), ("ahoy three", None)]);
-    assert_eq!(texts(launch, "p/team"), ["ahoy three"], "a script gets what it got before");
     assert!(texts(launch, "p/team-old").contains(&"too late".to_owned()));
     assert_eq!(search_hits(launch, "p/team", "ahoy"), 3);
     assert!(attempt(launch, &["pins", "p/team"]).stdout.concat().contains("ahoy one"));

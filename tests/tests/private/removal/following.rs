@@ -83,21 +83,21 @@ fn sent_invitation_takes_over_the_alias_and_the_invited_move_along() {
 #[ignore = "slow"]
 fn script_is_told_of_a_move_until_it_is_dismissed() {
     let machine = Machine::loopback();
-    let [ann, mut bob, eve] = members(&machine, ["ann", "bob", "eve"]);
+    let [ann, mut bob, _eve] = members(&machine, ["ann", "bob", "eve"]);
     ann.ask("/remove eve yes", "moved");
     assert_eq!(nicks(&wait_event(&bob, "moved_on")["left_out"]), ["eve"]);
-    bob.say("a script goes on");
-    bob.wait_told("removed eve", PATIENCE);
-    eve.wait_text("a script goes on");
+    assert_eq!(bob.ask("a script goes on", "error")["code"], "wrong-reader");
     assert!(texts(bob.launch(), "p/team").iter().any(|text| text.contains("new room without eve")), "for releases");
 
     bob.stop();
     let send = || offline(&bob).options(["send", "p/team", "hello"]).run(b"");
-    let told = send();
-    assert_eq!(told.code, Some(0), "{told:?}");
-    assert!(told.stderr.concat().contains("removed eve"), "{told:?}");
+    let refused = send();
+    assert_eq!(refused.code, Some(2), "{refused:?}");
+    assert!(refused.stderr.concat().contains("removed eve"), "{refused:?}");
     run(&offline(&bob), &["dismiss", "p/team"]);
-    assert!(!send().stderr.concat().contains("eve"));
+    let sent = send();
+    assert_eq!(sent.code, Some(0), "{sent:?}");
+    assert!(!sent.stderr.concat().contains("eve"));
 }
 
 #[test]
@@ -139,7 +139,7 @@ fn chat_marks_the_old_room_and_asks_before_writing() {
     let screen = sit(machine.chat("bob").room("p/team"), SIZE);
     screen.wait_text("ann removed eve and made a new room: /accept or /dismiss");
     enter(&screen, "about eve");
-    screen.wait_text("stay in this room and go ahead anyway");
+    assert!(!screen.wait_text("and do not ask again").contains("go ahead"));
     screen.key(Key::Down);
     screen.key(Key::Enter);
     wait_gone(&screen, "/accept or /dismiss");

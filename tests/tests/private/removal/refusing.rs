@@ -86,6 +86,13 @@ fn key_that_has_failed_verification_gets_no_message() {
     run(ann.launch(), &["verify", "bob", "no"]);
     assert_refuses(&ann, "has failed verification");
     assert_has(&run_plain(ann.launch(), &["send", "dm/bob", "secret"], "", 2), "has failed verification");
+
+    // Dismissing a move accepts no reader whom the user was not told of.
+    bob.ask("/move team yes", "moved");
+    wait_event(&ann, "moved_on");
+    run(ann.launch(), &["dismiss", "p/team"]);
+    assert_refuses(&ann, "has failed verification");
+
     run(ann.launch(), &["verify", "bob", "yes"]);
     run(ann.launch(), &["send", "dm/bob", "verified"]);
     bob.wait_text("verified");

@@ -58,7 +58,7 @@ fn full_relay_evicts_the_oldest_files_and_keeps_all_messages() {
     run(&ann, &["send", GENERAL, "before the files"]);
     let [first, second, third] = ["first", "second", "third"].map(|name| Sample::new(name, 2 * MB));
     let paths = [&first, &second, &third].map(|file| file.write(&ann));
-    let said = run_plain(&ann, &["share", GENERAL, &paths[0], &paths[1], &paths[2]], "", 0);
+    let said = run_plain(&ann, &["share", GENERAL, &paths[0], &paths[1], &paths[2]], "", 7);
     assert_has(&said, "is not at the relay, since the relay has deleted it to make space: stay online");
     assert_eq!(said.matches("is safe at the relay").count(), 2, "{said}");
     assert_eq!(relay.metric("evicted_files_total"), 1);

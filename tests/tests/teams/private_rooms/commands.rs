@@ -258,10 +258,11 @@ fn neither_a_refused_command_nor_a_short_name_gives_the_room_away() {
     assert!(!is_on_disk(ann, "by mistake"));
     decline(ann, &["team", "rename", "acme/deal", "A secret title"], "rename the open room?");
     assert!(!is_on_disk(ann, "A secret title"));
-    assert_has(&run_plain(ann, &["send", "acme/deal", "with a warning"], "", 0), "the whole team can read");
-    wait_line(dan.launch(), "acme/deal", "with a warning");
+    assert_has(&run_plain(ann, &["send", "acme/deal", "by mistake"], "", 2), "the whole team can read");
+    run(ann, &["send", "acme/deal", "on purpose", "--yes"]);
+    wait_line(dan.launch(), "acme/deal", "on purpose");
 
-    assert_eq!(texts(ann, "acme/deal"), ["an open deal", "with a warning"]);
+    assert_eq!(texts(ann, "acme/deal"), ["an open deal", "on purpose"]);
     assert_eq!(texts(ann, &room), ["from a person"]);
     assert_never_learned(ann, dan.launch(), &room, "from a person");
 }

@@ -138,7 +138,7 @@ fn only_members_find_export_and_restore_a_private_room() {
 
 #[test]
 #[ignore = "slow"]
-fn removal_names_the_files_of_a_private_room() {
+fn removal_fetches_the_files_of_a_private_room() {
     let machine = Machine::loopback();
     let [ann, eve] = team_on(&machine, ["ann", "eve"]);
     let room = create_room(eve.launch(), "acme/deal", &["ann"]);
@@ -147,9 +147,7 @@ fn removal_names_the_files_of_a_private_room() {
     eventually("Ann lists the file", || attempt(ann.launch(), &["files", &room]).stdout.concat().contains("large.bin"));
 
     let removal = attempt(ann.launch(), &["team", "remove", "acme", "eve", "--yes"]);
-    let said = removal.stderr.concat();
-    assert_has(&said, "large.bin");
-    assert_has(&said, "in acme/deal");
+    assert_eq!(get(ann.launch(), &room, "large.bin"), vec![1; 6 << 20]);
     let removed = first_of_kind(&objects(&removal), "team_removed");
     let still_shared = removed["shared_rooms"].as_array().unwrap();
     assert!(!still_shared.contains(&json!(room)), "{removed}");

@@ -170,7 +170,8 @@ fn members_are_told_of_a_file_that_only_the_removed_had() {
     let relay = LocalRelay::with(&["--max-file", "1MB"]);
     let [ann, bob, cyd, _] = team(&relay);
     let room = room_of(&cyd, "acme/design", &[("bob", &bob)]);
-    share(&cyd, &room, "large.bin", &vec![1; 6 << 20]);
+    let shared = cyd.clone().options(["share", &room, "--as", "large.bin"]).run(&vec![1; 6 << 20]);
+    assert_eq!(shared.code, Some(7), "{shared:?}");
     let said = run_plain(&ann, &["team", "remove", "acme", "cyd", "--yes"], "", 0);
     assert!(!said.contains("large.bin"), "{said}");
 

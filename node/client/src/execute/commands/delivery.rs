@@ -10,11 +10,11 @@ use crate::base::room_kind::RoomKind;
 use crate::execute::waiting::POLL_INTERVAL;
 use crate::execute::warnings;
 use crate::features::handover::{self, Keeper};
-use crate::features::members;
 use crate::features::nearby::{self, MAX_SEEN_ROOMS};
 use crate::features::private::report::PrivateReport;
 use crate::features::private::via::mailbox;
 use crate::features::private::via::report::RelayReport;
+use crate::features::{catch_up, members, undelivered};
 use crate::model::command::DeliveryWait;
 use crate::model::policy::WaitPolicy;
 use crate::model::report::Report;
@@ -25,12 +25,15 @@ pub(super) async fn deliver(run: &mut Run, delivery: DeliveryWait) -> Result<(),
     if delivery.receipts > 0 {
         return await_receipts(run, &room, &delivery).await;
     }
-    linger(run.policy().waiting, &room, delivery.last).await;
+    if catch_up::could_get_news(room.client(), room.name()).await? {
+        linger(run.policy().waiting, &room, delivery.last).await;
+    }
     if let Some(last) = delivery.last {
         let is_at_relay = deposit(run, &room, last).await?;
         if room.name().is_conversation() {
             report_if_carried(run, &room, last).await?;
-        } else if !is_at_relay {
+        }
+        if !is_at_relay && !is_carried_direct_message(&room, last).await {
             hand_over_repeated(run, &room, last).await?;
         }
     }
@@ -50,7 +53,11 @@ async fn hand_over_repeated(run: &Run, room: &Room, message: Key) -> Result<(), 
         return Ok(());
     }
     let wanted_receipts = 1;
-    let Ok(confirmed) = timeout(linger, room.on_disks(message, wanted_receipts)).await else {
+    let confirming = handover::handing_over(node, linger, room.on_disks(message, wanted_receipts));
+    let Ok(confirmed) = timeout(linger, confirming).await else {
+        if is_carried_direct_message(room, message).await || undelivered::is_on_other_device(node, room.name()).await {
+            return Ok(());
+        }
         let why =
             format!("this was saved here before, and nobody in {} is online to confirm that they have it", room.name());
         return Err(Problem::new("unconfirmed", why));
@@ -155,6 +162,10 @@ async fn deposit(run: &mut Run, room: &Room, last: Key) -> Result<bool, Problem>
         run.tell(Report::Error { code: "relay-clock".into(), message }).await;
     }
     Ok(true)
+}
+
+async fn is_carried_direct_message(room: &Room, key: Key) -> bool {
+    room.name().is_conversation() && is_carried(room.client(), room.name(), Some(key)).await
 }
 
 async fn is_carried(node: &Client, conversation: &RoomName, key: Option<Key>) -> bool {

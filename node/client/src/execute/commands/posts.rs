@@ -204,7 +204,10 @@ async fn try_message(run: &mut Run, to: &RoomName, text: String) -> Result<(), P
     if run.policy().is_person_in_chat() {
         profile::take_login_name(&room).await?;
     }
-    room.post(Post::text(text)).await?;
+    let posted = room.post(Post::text(text)).await;
+    // A chat goes on, and a key holds for one message.
+    node.address_key(None).await?;
+    posted?;
     run.outcome.written_to = Some(room.name().clone());
     Ok(())
 }

@@ -14,10 +14,7 @@ use crate::features::nearby::MAX_SEEN_ROOMS;
 use crate::features::private::{self, roll, secret};
 use crate::features::team::lookup::{self, Purpose};
 use crate::features::team::private::{PrivateRoom, private_titles};
-use crate::features::team::rooms::TeamRooms;
 use crate::features::team::{groups, sync, titles};
-use crate::model::command::Command;
-use crate::model::question::readers::PublicJoin;
 use crate::model::question::switch;
 use crate::model::report::{Report, Row};
 use crate::rpc::{Client, Problem, Room};
@@ -30,15 +27,11 @@ pub(super) async fn join(run: &mut Run, typed: RoomName) -> Result<(), Problem> 
         return Box::pin(unlisted::open_group(run, people)).await;
     }
     let name = resolve(run, typed).await?;
-    if !run.policy().is_person_in_chat()
-        && let Some(doubt) = Box::pin(target::namesake(&node, &name)).await?
-    {
-        return Err(Problem::new("held-back", format!("{doubt}; a script opens this room with `--room {name}`")));
+    if let Some(doubt) = Box::pin(doubt_of_script(run, &name)).await? {
+        return Err(Problem::new("held-back", target::refusal_in_pipe(&doubt, &name)));
     }
     // A room that is open already is entered all the same: it may be open only for as long as somebody reads it.
     let already_open = node.room_info(&name);
-    // This comes before entering, since it warns only of a room that is not open yet.
-    let public_warning = Box::pin(public_warning(run, &name)).await;
     // Opening a conversation sends nothing, not even a name.
     let takes_nick = already_open.is_none() && !name.is_conversation();
     let nick = if takes_nick { run.context.nick.clone() } else { None };
@@ -56,25 +49,24 @@ pub(super) async fn join(run: &mut Run, typed: RoomName) -> Result<(), Problem> 
         run.tell(notice).await;
     } else if let Some(titled) = titles::namesake(&node, &name).await {
         run.notice(switch::namesake_warning(&name, &titled)).await;
-    } else if let Some(warning) = public_warning {
-        run.notice(warning).await;
     } else if let Some(warning) = lookup::clash_warning(&node, &name).await {
         run.notice(warning).await;
     }
     Ok(())
 }
 
-/// Warns a script that may mean a room of its team. A person has been asked instead.
-async fn public_warning(run: &Run, name: &RoomName) -> Option<String> {
-    if run.policy().is_person_in_chat() || !name.is_public() {
-        return None;
+/// Says why a script may mean a room with fewer readers. A person has been asked instead.
+async fn doubt_of_script(run: &Run, name: &RoomName) -> Result<Option<String>, Problem> {
+    if run.policy().is_person_in_chat() {
+        return Ok(None);
     }
-    let current = run.context.current.as_ref().filter(|current| !current.is_public())?;
     let node = run.node();
-    let teams = TeamRooms::read(&node).await?;
-    let open: Vec<RoomName> = node.rooms().into_iter().map(|info| info.name).collect();
-    let public_join = PublicJoin::of(&Command::Join(name.clone()), Some(current), &open, &teams)?;
-    Some(public_join.warning())
+    let comes_from_public_room = run.context.current.as_ref().is_some_and(RoomName::is_public);
+    if comes_from_public_room {
+        return target::namesake(&node, name).await;
+    }
+    let is_person = false;
+    target::doubt(&node, name, is_person).await
 }
 
 /// Returns the room that a user means.
@@ -86,7 +78,12 @@ async fn resolve(run: &mut Run, typed: RoomName) -> Result<RoomName, Problem> {
             Ok(typed)
         }
         RoomRef::Private(_) => lookup::resolve(&node, &typed, Purpose::writing(run.policy().is_person())).await,
-        RoomRef::Direct(_) => conversation(run, &typed).await,
+        RoomRef::Direct(_) => {
+            if !run.policy().is_person() {
+                private::people::refuse_ambiguous(&node, typed.as_str()).await?;
+            }
+            conversation(run, &typed).await
+        }
     }
 }
 

@@ -66,10 +66,10 @@ pub(super) async fn prepare(run: &mut Run, mut action: TeamAction) -> Result<(),
 /// Asks whether a title is meant for the open room, and not for its private namesake.
 async fn ask_before_renaming(run: &mut Run, action: TeamAction, warning: String) -> Result<(), Problem> {
     if !run.policy().takes_answers() {
-        let why = format!("{warning}; to rename the open room, type `distchat team rename` in a terminal");
+        let why = format!("{warning}; to rename the open room, use `distchat team rename` in a shell");
         return Err(Problem::new("usage", why));
     }
-    let consent = Consent::Withheld { fallback: "nothing is changed" };
+    let consent = Consent::RequiredInTime { fallback: "nothing is changed" };
     let question = Question::yes_or_no("rename the open room?", consent).without_yes_flag();
     let question = Question { title: "open room", text: warning, ..question };
     run.ask(question.answer("rename the open room", Command::Agreed(Agreed::Team(action.into())))).await
@@ -109,13 +109,12 @@ async fn invite(run: &mut Run, team: &str, who: &[String]) -> Result<(), Problem
     Ok(())
 }
 
-/// Somebody who is still in another team of the user is no wrong reader. But only their key brings them back into this one.
+/// Only the key brings somebody back into a team, even if they are no wrong reader: dismissed, or still in another team.
 async fn refuse_return_by_name(node: &Client, team: &str, invitees: &[Invitee]) -> Result<(), Problem> {
     let by_name = invitees.iter().filter(|invitee| !gives_key(&invitee.name));
     let authors: Vec<AuthorId> = by_name.map(|invitee| invitee.author).collect();
     for known in former::among(node, &authors).await {
-        let has_left_this_team = known.former_teams.iter().any(|former| former == team);
-        if has_left_this_team && !known.teams.is_empty() {
+        if known.former_teams.iter().any(|former| former == team) {
             let fact = former::notice(&known);
             let key = known.person.author.short();
             let why =
@@ -241,7 +240,9 @@ pub(super) async fn perform(run: &mut Run, action: TeamAction) -> Result<(), Pro
     let mut removed = Vec::new();
     match Box::pin(team::run(&node, action.clone())).await? {
         TeamOutcome::Created(room) => private::conclude(run, vec![PrivateReport::Joined(room)]).await?,
-        TeamOutcome::ToExport { team, folder } => Box::pin(export_team(run, ExportRequest { team, folder })).await?,
+        TeamOutcome::ToExport { team, includes_private, folder } => {
+            Box::pin(export_team(run, ExportRequest { team, includes_private, folder })).await?
+        }
         // The roster does not change, so the team has nothing to hear of.
         TeamOutcome::ToCreatePrivate { short_name, lifetime, with } => {
             return Box::pin(unlisted::create(run, &short_name, lifetime, &with)).await;

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use distchat_node::RoomName;
 
+use crate::base::room_kind::RoomKind;
 use crate::features::private::secret;
 use crate::features::team::{groups, titles};
 use crate::model::question::switch;
@@ -23,7 +24,9 @@ pub(super) async fn hint(node: &Client, room: &RoomName) -> Result<Option<String
     if Box::pin(groups::resembles_list(node, room)).await {
         return Ok(Some("a group message in your team goes to dm/WHO,WHO".to_owned()));
     }
-    let stored = node.stored_rooms().await?;
+    let mut stored = node.stored_rooms().await?;
+    // A team's name fits all its rooms, and rather means an open one.
+    stored.sort_by_key(|stored| RoomKind::of(&stored.name).is_unlisted());
     if let Some(alias) = switch::namesake(room, stored.iter().map(|stored| &stored.name)) {
         return Ok(Some(point_to(alias)));
     }

@@ -27,7 +27,7 @@ pub async fn doubt(node: &Client, room: &RoomName, is_person: bool) -> Result<Op
 }
 
 /// Points to the room or the person with fewer readers that a name may mean.
-pub(crate) async fn namesake(node: &Client, room: &RoomName) -> Result<Option<String>, Problem> {
+pub async fn namesake(node: &Client, room: &RoomName) -> Result<Option<String>, Problem> {
     if !is_new_public_room(node, room).await? {
         return Ok(lookup::clash_warning(node, room).await);
     }
@@ -35,21 +35,18 @@ pub(crate) async fn namesake(node: &Client, room: &RoomName) -> Result<Option<St
     Ok(hint.map(|hint| format!("{room} is a public room, which anybody on the network can read; {hint}")))
 }
 
-/// Whether a room is public, has no messages here, and is in no chat or daemon of the user.
+/// Says how a script goes on whose line mode has met this doubt. Line mode has no `--yes`.
+pub fn refusal_in_pipe(doubt: &str, room: &RoomName) -> String {
+    format!("{doubt}; if you do mean {room}, post with `distchat send {room} --lines --yes`")
+}
+
+/// Whether a room is public, and the profile does not use it yet.
 async fn is_new_public_room(node: &Client, room: &RoomName) -> Result<bool, Problem> {
     if !room.is_public() {
         return Ok(false);
     }
     let stored = node.stored_rooms().await?;
-    let Some(stored) = stored.iter().find(|stored| stored.name == *room) else { return Ok(true) };
-    if stored.messages > 0 {
-        return Ok(false);
-    }
-    // Another process's node tells its open rooms only to programs that want its events.
-    let _notices = node.more_notices().await;
-    let is_open = node.room_info(room).is_some();
-    let is_joined = node.profile_state().await?.joined.contains(room);
-    Ok(!is_open && !is_joined)
+    Ok(stored.iter().all(|stored| stored.name != *room))
 }
 
 /// Whether the user has a team or a private room, and so cannot be taken to write in public.

@@ -40,6 +40,15 @@ pub(crate) async fn recipient(node: &Client, who: &str) -> Result<Person, Proble
     node.find_person(who.to_owned()).await
 }
 
+/// Fails if a name may mean somebody else than the conversation that has it. A script does not see whom it is about to write to.
+pub(crate) async fn refuse_ambiguous(node: &Client, who: &str) -> Result<(), Problem> {
+    match recipient(node, who).await {
+        Err(problem) if problem.code == "ambiguous-person" => Err(problem),
+        // A conversation may be opened whatever else speaks against writing there: the node refuses the post.
+        Ok(_) | Err(_) => Ok(()),
+    }
+}
+
 /// Finds somebody, and makes a contact of them. A contact's name goes on meaning that contact, even if
 /// somebody else takes the same name.
 pub(crate) async fn contact(node: &Client, who: &str) -> Result<Contact, Problem> {

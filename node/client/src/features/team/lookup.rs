@@ -11,6 +11,7 @@ use tokio::time::{Instant, timeout_at};
 use super::report::{self, names};
 use super::{departures, groups, joining, sync, titles};
 use crate::base::room_kind::RoomKind;
+use crate::features::private::people;
 use crate::rpc::{Client, Problem};
 
 /// How long an invitation may take to arrive from a colleague who is online.
@@ -64,6 +65,9 @@ impl Clash {
 
 /// Like [`Client::resolve`], but also takes a short name.
 pub(crate) async fn resolve(node: &Client, typed: &RoomName, purpose: Purpose) -> Result<RoomName, Problem> {
+    if typed.is_conversation() && purpose == Purpose::ScriptWrites {
+        people::refuse_ambiguous(node, typed.as_str()).await?;
+    }
     let unknown = match node.resolve(typed).await {
         Ok(room) => return Ok(room),
         Err(problem) => problem,

@@ -24,7 +24,6 @@ use distchat_node::{
 
 pub use self::action::TeamAction;
 pub use self::report::TeamReport;
-use crate::features::files::export::ExportScope;
 use crate::features::private::{MIN_KEY_DIGITS, people, via};
 use crate::rpc::{Client, Problem};
 
@@ -40,7 +39,8 @@ pub enum TeamOutcome {
     },
     /// The caller exports the team, and shows the progress.
     ToExport {
-        team: ExportScope,
+        team: String,
+        includes_private: bool,
         folder: Option<std::path::PathBuf>,
     },
 }
@@ -92,7 +92,7 @@ pub async fn run(node: &Client, action: TeamAction) -> Result<TeamOutcome, Probl
             return node.create_team_room(target, keep, from).await.map(TeamOutcome::Created);
         }
         TeamAction::Export { team, folder, includes_private } => {
-            return Ok(TeamOutcome::ToExport { team: ExportScope { name: team, includes_private }, folder });
+            return Ok(TeamOutcome::ToExport { team, includes_private, folder });
         }
         TeamAction::List => TeamReport::List(node.teams().await?),
         TeamAction::Members { team } => TeamReport::Members(node.team(team).await?),

@@ -22,11 +22,6 @@ operations! {
     #[operation("hook-add", Idempotent, answer = "hook", page = Owner)]
     fn add_hook(&self, room: RoomName, name: String) -> Hook {
         let name = name.trim().parse::<BotName>().map_err(|error| Problem::new("bad-hook", error.to_string()))?;
-        let is_open_alias = |alias: RoomName| alias.is_alias() && self.node.room(&alias).is_some();
-        let are_swapped = self.node.room(&room).is_none() && RoomName::parse_local(name.as_str()).is_ok_and(is_open_alias);
-        if are_swapped {
-            return Err(Problem::new("bad-hook", format!("the room comes first: `distchat hook add {name} {room}`")));
-        }
         let room = self.node.join(&room).await?;
         Ok(self.hooks.add(&self.node, room.name(), name).await?)
     }

@@ -6,6 +6,7 @@ use std::time::Duration;
 use clap::Args;
 use distchat_client::base::units;
 use distchat_client::execute::slash::room_name;
+use distchat_client::execute::target::may_be_person;
 use distchat_client::features::catch_up;
 use distchat_client::features::files::batch::Batch;
 use distchat_client::features::files::find::{self, RequestedFiles};
@@ -81,7 +82,7 @@ impl Get {
         {
             context.notice(notice).await?;
         }
-        let is_for_script = !context.has_person();
+        let is_for_script = !context.has_person() && !may_be_person(context.policy);
         let batch = begun.insert(Batch::new(requested, save_to, self.extract, is_for_script)?);
         batch.never_gives_up = self.timeout.is_some();
         while let Some(file) = batch.next_file() {

@@ -73,7 +73,8 @@ pub(crate) struct Share {
     #[arg(long, hide = true, conflicts_with = "keep_position")]
     remove_position: bool,
 
-    /// Do not ask if a position cannot be removed, or a new public room is named like a person or another room
+    /// Share even if a position cannot be removed, the room is a new public one or may be mistaken for another, or the
+    /// caption has an invitation, a link code or a command
     #[arg(short, long)]
     pub(in crate::cli::commands) yes: bool,
 

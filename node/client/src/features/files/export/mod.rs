@@ -34,17 +34,11 @@ const FIRST_MEMBER_WAIT: Duration = Duration::from_secs(2);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ExportRequest {
-    pub team: ExportScope,
-    /// `None` for a new folder among the user's downloads.
-    pub folder: Option<PathBuf>,
-}
-
-/// A team, and which of its rooms are exported.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ExportScope {
-    pub name: String,
+    pub team: String,
     /// Whether the user has asked for their private rooms and group messages, which other colleagues cannot read.
     pub includes_private: bool,
+    /// `None` for a new folder among the user's downloads.
+    pub folder: Option<PathBuf>,
 }
 
 /// How many lines have been read, and about how many there are.
@@ -63,13 +57,13 @@ pub async fn run(
     download_dir: Option<PathBuf>,
     progress: &watch::Sender<ExportProgress>,
 ) -> Result<ExportSummary, Problem> {
-    let mut team = node.team(request.team.name).await?;
+    let mut team = node.team(request.team).await?;
     check_exportable(node, &team)?;
     let folder = request.folder;
     let destination = blocking(move || Destination::begin(folder, download_dir)).await?;
 
     let mut left_out = LeftOut::new(&team);
-    if !request.team.includes_private {
+    if !request.includes_private {
         left_out.has_unasked_rooms = team.private_rooms.iter().any(|private| !private.is_left);
         team.private_rooms.clear();
     }
@@ -85,7 +79,9 @@ pub async fn run(
     open_gaps.retain(|gap| rooms.iter().any(|room| *room.name() == gap.room) && !disappearing.contains(&gap.room));
     left_out.missing_days = gaps::days(&open_gaps);
     left_out.rooms_with_gaps = open_gaps.into_iter().map(|gap| gap.room).collect();
-    left_out.may_come_later = sources.has_others && !left_out.rooms_with_gaps.is_empty();
+    let is_unfinished = |room: &RoomName| node.room_info(room).is_some_and(|info| info.peers > 0);
+    let has_stalled = left_out.rooms_behind.iter().any(is_unfinished);
+    left_out.may_come_later = has_stalled || (sources.has_others && !left_out.rooms_with_gaps.is_empty());
     let mut total = 0;
     for room in &rooms {
         let counts = node.line_counts(Some(room.name().clone())).await.unwrap_or_default();

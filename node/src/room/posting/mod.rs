@@ -1,5 +1,7 @@
 //! Posting in a room.
 
+mod readers;
+
 use std::{pin::pin, sync::atomic::Ordering};
 
 use distchat_crdt::{AuthorId, Key, Message, kind, team::Role};

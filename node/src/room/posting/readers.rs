@@ -4,13 +4,13 @@
 
 use distchat_crdt::{AuthorId, RoomName, Topic};
 
-use super::RoomContext;
 use crate::{
     account::objections,
     model::{
         error::RoomError,
         private::{Move, Person, WrongReader},
     },
+    room::RoomContext,
 };
 
 impl RoomContext {
@@ -41,15 +41,21 @@ impl RoomContext {
         topic: Topic,
         allowed: Option<AuthorId>,
     ) -> Result<(), RoomError> {
-        let mut readers = self.wrong_readers(topic).into_iter();
-        let Some(reader) = readers.find(|reader| Some(reader.person.author) != allowed) else { return Ok(()) };
-        let key = reader.person.author.short();
+        let mut readers = self.wrong_readers(topic);
+        readers.retain(|reader| Some(reader.person.author) != allowed);
+        if readers.is_empty() {
+            return Ok(());
+        }
+        let facts: Vec<String> = readers.iter().map(ToString::to_string).collect();
+        let facts = facts.join(", and ");
+        let keys: Vec<String> = readers.iter().map(|reader| reader.person.author.short()).collect();
+        let keys = keys.join(" ");
         let remedy = if room.is_conversation() {
-            format!("write to dm/{key} if you do mean them")
+            format!("`send dm/{keys}` reaches them once")
         } else {
-            format!("`remove {room} {key}` goes on without them")
+            format!("`remove {room} {keys}` goes on without them")
         };
-        let why = format!("{reader}, and would read it; {remedy}, and `dismiss {room}` lets them go on reading");
+        let why = format!("{facts}, and would read it; {remedy}, and `dismiss {room}` lets them go on reading");
         Err(RoomError::WrongReader { room: room.clone(), why })
     }
 
