@@ -69,6 +69,8 @@ fn reading_a_partial_history_warns_and_sync_fails() {
     let Some(lan) = skip::lan_or_skip(3) else { return };
     let ann = lan.host(0).chat("ann");
     warnings(&ann, &["--linger", "0", "send", "general", "--lines"], &long_lines());
+    // Holes are placed by the millisecond, which the lines of one batch share.
+    warnings(&ann, &["--linger", "0", "send", "general", "newest"], "");
     let _link = lan.slow_link(0, KILOBITS, 0);
     let mut ann = ann.room("general").start();
     let bob = lan.host(1).chat("bob").room("general").start();
