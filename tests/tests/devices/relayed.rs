@@ -107,7 +107,9 @@ fn messages_to_a_former_colleague_reach_the_desktop() {
     talk(&team.laptop, &team.bob, ["lunch?", "at noon"]);
     run(&team.laptop, &["team", "remove", "acme", "bob", "--yes"]);
     run(&team.laptop, &["dismiss", "dm/bob"]);
-    run(&team.laptop, &["send", "dm/bob", "good luck"]);
+    // The team's relay no longer serves Bob.
+    let said = run_plain(&team.laptop, &["send", "dm/bob", "good luck"], "", 7);
+    assert_has(&said, "it has not reached bob yet");
     fetch(&team.desktop, GENERAL);
     assert_eq!(texts(&team.desktop, "dm/bob"), ["lunch?", "at noon", "good luck"]);
 }

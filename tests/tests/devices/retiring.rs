@@ -6,7 +6,7 @@ use distchat_tests::{
         command::{assert_refused, author, command, run, texts},
         devices::copy_profile,
         private::create_private_team,
-        screen::{SIZE, sit, stop},
+        screen::{sit, stop},
         wait::{ask_until, greet, room_of, wait_event, wait_open},
     },
     is, is_message, skip,
@@ -87,7 +87,7 @@ fn repeating_an_interrupted_retirement_keeps_the_new_key_and_moves_the_rooms_on(
     let is_refused =
         |text| command(&ann, &["send", "p/team", text]).run(b"").stderr.concat().contains("is a replaced key");
     assert!(is_refused("too early"));
-    let mut chat = sit(ann.clone().room("p/team"), SIZE);
+    let mut chat = sit(ann.clone().room("p/team"), (160, 24));
     chat.wait_text("is a replaced key, but can still read this");
     stop(&mut chat);
     let mut running = ann.clone().room("p/team").start();

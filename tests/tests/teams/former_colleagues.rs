@@ -197,7 +197,7 @@ fn private_room_with_a_former_colleague_takes_no_post() {
     bob.stop();
     let screen = sit(machine.chat("bob").room("general"), (200, 30));
     enter(&screen, "/join dm/cy");
-    wait_room(&screen, "cy");
+    wait_room(&screen, "dm/cy");
     screen.wait_text("has left the team acme, but can still read this");
     enter(&screen, "on purpose");
     answer(&screen, "let them read what I write here");

@@ -151,7 +151,6 @@ fn blocked_key_is_refused_in_person_and_in_envelopes() {
     wait_event(&ann, "carried");
     assert_eq!(bob.launch().clone().without_rooms().options(["send", "dm/ann", "no"]).run(b"").code, Some(2));
     assert_eq!(times_shown(&bob, "let me in"), 0);
-    bob.ask("/leave dm/ann", "room");
     bob.ask("/unblock ann", "contact");
     assert_eq!(room_of(&bob, "let me in"), "dm/ann");
 }
