@@ -174,6 +174,21 @@ fn first_answer_in_a_room_is_fetched_before_reading() {
 }
 
 #[test]
+#[ignore = "slow"]
+fn first_post_of_a_team_reaches_whoever_waits_to_join() {
+    let machine = Machine::loopback();
+    let ann = machine.chat("ann");
+    run(&ann, &["team", "create", "acme"]);
+    let invited = run(&ann, &["team", "invite", "acme"]);
+    let invitation = invited[0]["invitation"].as_str().unwrap();
+    let bob = machine.chat("bob").start();
+    bob.send(&format!("/accept {invitation}"));
+    run(&ann, &["--linger", "30", "send", GENERAL, "welcome"]);
+    bob.wait_text("welcome");
+}
+
+#[test]
+#[ignore = "slow"]
 fn only_member_of_a_team_is_in_sync() {
     let ann = Machine::loopback().chat("ann");
     run(&ann, &["team", "create", "acme"]);

@@ -59,7 +59,11 @@ fn script_of_a_team_guesses_no_room() {
     {
         assert_has(&refusal(ann, &["send", room, "secret"], ""), hint);
     }
-    assert_has(&refusal(ann, &["--room", "hr"], "secret\n"), "acme/hr");
+    // A refused pipe does not clear the way for its retry.
+    for pipe in [&["--room", "hr"][..], &["--room", "hr", "--nick", "cron"], &["--room", "hr"]] {
+        assert_has(&refusal(ann, pipe, "secret\n"), "acme/hr");
+    }
+    assert_has(&run_plain(ann, &[], "/join wages\nsecret\n", 1), "a new public room");
     assert_has(&run_plain(ann, &["--room", "acme/hr"], "/join wages\nsecret\n", 1), "a new public room");
     assert!(texts(ann, "acme/hr").is_empty());
 
@@ -69,6 +73,19 @@ fn script_of_a_team_guesses_no_room() {
     assert_has(&refusal(ann, &["send", "acme/deal", "secret"], ""), &private);
     assert_has(&refusal(ann, &["--room", "acme/deal"], "secret\n"), &private);
     assert_eq!(texts(ann, "acme/deal"), ["open"]);
+}
+
+#[test]
+fn look_into_a_public_room_does_not_start_it() {
+    let machine = Machine::loopback();
+    let stranger = machine.chat("eve").room("hr").start();
+    stranger.say_and_wait("anybody?");
+    let ann = machine.chat("ann");
+    run(&ann, &["private", "hr"]);
+    assert_eq!(run(&ann, &["history", "hr", "--sync"])[0]["text"], "anybody?");
+    assert_has(&refusal(&ann, &["send", "hr", "secret"], ""), "p/hr");
+    assert_has(&refusal(&ann, &["--room", "hr", "--nick", "cron"], "secret\n"), "p/hr");
+    assert_has(&refusal(&ann, &["--room", "hr"], "secret\n"), "p/hr");
 }
 
 #[test]

@@ -9,7 +9,7 @@ use distchat_client::model::question::alert::{self, Alert};
 use distchat_client::model::report::Report;
 use distchat_node::RoomName;
 
-/// The current room. A line *tries to enter* if it is meant to switch to a private room or a conversation.
+/// The current room. A line *tries to enter* if it is meant to switch rooms, and that may be refused.
 #[derive(Default)]
 pub(super) struct Destination {
     room: Option<RoomName>,

@@ -253,7 +253,7 @@ impl Session {
             }
         }
         self.avoid_default_room().await;
-        self.check_named_room().await;
+        let is_refused = self.refuse_doubtful_room().await;
         if let Some(state) = &self.person_state
             && let Some(notice) = self.options.resume_new_room(&self.node, state).await
         {
@@ -262,7 +262,12 @@ impl Session {
         // A node that this process has started has the nick from its options, for this run only. That is enough for a script.
         let sets_nick = is_person || self.node.attached_to().is_some();
         let nick = if sets_nick { self.options.nick.take() } else { None };
-        self.outbox.begin(session::begin(self.node.clone(), self.options.rooms.clone(), nick, is_person));
+        let rooms = self.options.rooms.clone();
+        if is_refused {
+            self.outbox.begin(session::visit(self.node.clone(), rooms, nick));
+        } else {
+            self.outbox.begin(session::begin(self.node.clone(), rooms, nick, is_person));
+        }
     }
 
     /// On a profile with a team, a person begins in the team. A script still reads the default room, but cannot post there.
@@ -286,15 +291,17 @@ impl Session {
     }
 
     /// A script reads the room that it has named, but cannot post there if the name may mean one with fewer readers.
-    async fn check_named_room(&mut self) {
+    /// Returns whether that is so.
+    async fn refuse_doubtful_room(&mut self) -> bool {
         let is_named_by_script = self.options.rooms_are_given && !self.is_person();
-        let Some(room) = self.options.rooms.first().filter(|_| is_named_by_script).cloned() else { return };
+        let Some(room) = self.options.rooms.first().filter(|_| is_named_by_script).cloned() else { return false };
         let reason = match Box::pin(target::namesake(&self.node, &room)).await {
-            Ok(None) => return,
+            Ok(None) => return false,
             Ok(Some(doubt)) => target::refusal_in_pipe(&doubt, &room),
             Err(problem) => problem.message,
         };
         self.destination.refuse_posts_in(room, reason);
+        true
     }
 
     fn is_person(&self) -> bool {
@@ -356,7 +363,7 @@ impl Session {
             }
             Ok(Some(Command::Post(Post::Text { text }))) => self.post_text(room, text),
             Ok(Some(command)) => {
-                // A public room is refused if it may be mistaken for one with fewer readers.
+                // A public room can be refused, too. The lines that follow must then be held back.
                 let joins_public_room = matches!(&command, Command::Join(room) if room.is_public());
                 self.destination.command_started(tries_to_enter || joins_public_room);
                 self.outbox.command(room, command);

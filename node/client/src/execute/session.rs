@@ -101,16 +101,15 @@ impl SessionOptions {
 }
 
 /// Opens rooms. The first one becomes the current room. If it cannot be opened, none does: another has other readers.
-///
-/// `nick` is posted in all open rooms. If the user `is_person`, and not a script, it is also saved in the profile.
-pub async fn open(node: Client, rooms: Vec<RoomName>, nick: Option<String>, is_person: bool) -> Outcome {
+async fn open_each(node: &Client, rooms: Vec<RoomName>, is_visit: bool) -> Outcome {
     let mut outcome = Outcome::default();
     let first_room = rooms.first().cloned();
     let mut has_opened_any = false;
     for name in rooms {
         // A room that another program has already opened sends no event, so it is reported here.
         outcome.reports.extend(node.room_info(&name).map(Report::Switched));
-        match node.open_room(&name).await {
+        let opened = if is_visit { node.visit_room(&name).await } else { node.open_room(&name).await };
+        match opened {
             Ok(_) => {
                 has_opened_any = true;
                 if first_room.as_ref() == Some(&name) {
@@ -127,6 +126,23 @@ pub async fn open(node: Client, rooms: Vec<RoomName>, nick: Option<String>, is_p
     if has_opened_any {
         outcome.failure = None;
     }
+    outcome
+}
+
+/// Opens rooms for a script that may only read them. The profile does not come to use them, so a retry is refused, too.
+pub async fn visit(node: Client, rooms: Vec<RoomName>, nick: Option<String>) -> Outcome {
+    let is_visit = true;
+    let mut outcome = open_each(&node, rooms, is_visit).await;
+    outcome.nick = nick;
+    outcome
+}
+
+/// Opens rooms, of which the first becomes the current room.
+///
+/// `nick` is posted in all open rooms. If the user `is_person`, and not a script, it is also saved in the profile.
+pub async fn open(node: Client, rooms: Vec<RoomName>, nick: Option<String>, is_person: bool) -> Outcome {
+    let is_visit = false;
+    let mut outcome = open_each(&node, rooms, is_visit).await;
     if let Some(nick) = nick {
         let mut rooms = node.rooms();
         // A name is a message that stays in the room for good, so it should not be repeated.

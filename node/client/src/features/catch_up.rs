@@ -109,14 +109,21 @@ enum Activity {
     InSync,
 }
 
-/// Whether anybody could bring news of an open room: a member, a relay or another device of the user.
+/// Whether anybody could bring news of an open room: a member, a newcomer, a relay or another device of the user.
 pub(crate) async fn could_get_news(node: &Client, name: &RoomName) -> Result<bool, Problem> {
     // Outside of teams, whoever knows a room's name may be in it, unknown to the user.
     let may_have_unknown_members = matches!(RoomKind::of(name), RoomKind::Public | RoomKind::Private);
     if may_have_unknown_members || members::has_others(node, name).await? || devices::has_others(node).await {
         return Ok(true);
     }
-    Ok(!mailbox::of(node, name).await.is_empty())
+    Ok(expects_newcomers(node, name).await? || !mailbox::of(node, name).await.is_empty())
+}
+
+/// Whether the room's team has open invitations. Somebody may have accepted one, unknown to this computer.
+async fn expects_newcomers(node: &Client, name: &RoomName) -> Result<bool, Problem> {
+    let Some(team) = name.team() else { return Ok(false) };
+    let team = node.team(team.to_owned()).await?;
+    Ok(!team.invitations.is_empty())
 }
 
 /// Lets open rooms fetch what those have who answer within `patience`. Returns whether anybody has answered.

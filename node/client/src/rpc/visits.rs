@@ -54,6 +54,11 @@ impl Visits {
         self.rooms().contains_key(room)
     }
 
+    /// Whether the room is open only because programs read it.
+    pub(super) fn is_only_visited(&self, room: &RoomName) -> bool {
+        self.rooms().get(room).is_some_and(|needed| !needed.stays_open)
+    }
+
     /// Notes that somebody does more in a room than read, so that it stays open.
     pub(super) fn keep(&self, room: &RoomName) {
         if let Some(needed) = self.rooms().get_mut(room) {

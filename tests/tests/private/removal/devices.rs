@@ -51,6 +51,7 @@ fn new_device_has_everything_when_the_old_one_is_wiped() {
     talk(&ann, &bob, "in the team");
     ann.send("/msg bob direct");
     bob.wait_text("direct");
+    run(ann.launch(), &["send", "kitchen", "--yes", "first"]);
     ann.send("/join kitchen");
     ann.say_and_wait("in the kitchen");
     let film = vec![7; 6_000_000];

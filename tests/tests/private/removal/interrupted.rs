@@ -123,7 +123,7 @@ fn each_warning_names_its_own_room_and_all_can_be_accepted() {
         run(ann.launch(), &["remove", room, &eve.author(), "--yes"]);
         bob.wait_for(room, PATIENCE, |event| is(event, "invited") && event["replaces"] == room);
     }
-    let warning = run_plain(bob.launch(), &["send", "p/ops", "hello"], "", 0);
+    let warning = run_plain(bob.launch(), &["send", "p/ops", "hello"], "", 2);
     let command = warning.split('`').find(|part| part.starts_with("distchat accept")).unwrap();
     let arguments: Vec<&str> = command.split(' ').skip(1).collect();
     run(bob.launch(), &arguments);

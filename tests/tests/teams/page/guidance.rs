@@ -103,7 +103,7 @@ fn new_room_on_the_page_starts_with_the_team() {
 
 #[test]
 #[ignore = "slow"]
-fn join_in_a_team_asks_a_person_and_warns_a_script() {
+fn join_in_a_team_asks_a_person_and_refuses_a_script() {
     let machine = Machine::loopback();
     let ann = owner(&machine);
     let in_team = ann.clone().room(GENERAL);
@@ -119,9 +119,9 @@ fn join_in_a_team_asks_a_person_and_warns_a_script() {
     assert!(!has_room(&ann, "salaries"));
 
     let script = in_team.clone().run(b"/join builds\ngreen\n");
-    assert_eq!(script.code, Some(0), "{script:?}");
-    assert!(script.stderr.concat().contains("builds is a public room"), "{script:?}");
-    assert_eq!(texts(&ann, "builds"), ["green"]);
+    assert_eq!(script.code, Some(1), "{script:?}");
+    assert!(script.stderr.concat().contains("builds would be a new public room"), "{script:?}");
+    assert!(!has_room(&ann, "builds"));
 
     let lines = Terminal::start(in_team.env("TERM", "dumb"), WIDE);
     enter(&lines, "/join bonuses");

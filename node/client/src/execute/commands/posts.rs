@@ -199,15 +199,19 @@ async fn try_message(run: &mut Run, to: &RoomName, text: String) -> Result<(), P
     if let Some(question) = new_key::before(&node, run.policy(), to, message.into()).await {
         return run.ask(question.holding(format!("/msg {} {text}", to.label()))).await;
     }
+    let posted = post_message(run, to, text).await;
+    // A chat goes on, and a key holds for one message.
+    node.address_key(None).await?;
+    posted
+}
+
+async fn post_message(run: &mut Run, to: &RoomName, text: String) -> Result<(), Problem> {
     let name = conversation_with_recipient(run, to).await?;
-    let room = node.open_room(&name).await?;
+    let room = run.node().open_room(&name).await?;
     if run.policy().is_person_in_chat() {
         profile::take_login_name(&room).await?;
     }
-    let posted = room.post(Post::text(text)).await;
-    // A chat goes on, and a key holds for one message.
-    node.address_key(None).await?;
-    posted?;
+    room.post(Post::text(text)).await?;
     run.outcome.written_to = Some(room.name().clone());
     Ok(())
 }

@@ -124,12 +124,12 @@ async fn visit_in_sync(run: &mut Run) -> Result<Room, Problem> {
     let node = run.node();
     let name = run.current()?;
     let room = node.visit_room(&name).await?;
-    if !catch_up::could_get_news(&node, &name).await? {
-        return Ok(room);
-    }
     let timeout = run.policy().waiting.for_first_peer(&node);
     let caught_up = catch_up::wait_within(&node, &name, timeout).await;
-    run.outcome.behind = caught_up.err().map(catch_up::behind);
+    // This is asked last, since a restored profile may have learnt of other members only now.
+    if catch_up::could_get_news(&node, &name).await? {
+        run.outcome.behind = caught_up.err().map(catch_up::behind);
+    }
     Ok(room)
 }
 

@@ -27,7 +27,9 @@ pub(super) async fn join(run: &mut Run, typed: RoomName) -> Result<(), Problem> 
         return Box::pin(unlisted::open_group(run, people)).await;
     }
     let name = resolve(run, typed).await?;
-    if let Some(doubt) = Box::pin(doubt_of_script(run, &name)).await? {
+    // A person has been asked already.
+    let is_person = run.policy().is_person_in_chat();
+    if !is_person && let Some(doubt) = Box::pin(target::doubt(&node, &name, is_person)).await? {
         return Err(Problem::new("held-back", target::refusal_in_pipe(&doubt, &name)));
     }
     // A room that is open already is entered all the same: it may be open only for as long as somebody reads it.
@@ -53,20 +55,6 @@ pub(super) async fn join(run: &mut Run, typed: RoomName) -> Result<(), Problem> 
         run.notice(warning).await;
     }
     Ok(())
-}
-
-/// Says why a script may mean a room with fewer readers. A person has been asked instead.
-async fn doubt_of_script(run: &Run, name: &RoomName) -> Result<Option<String>, Problem> {
-    if run.policy().is_person_in_chat() {
-        return Ok(None);
-    }
-    let node = run.node();
-    let comes_from_public_room = run.context.current.as_ref().is_some_and(RoomName::is_public);
-    if comes_from_public_room {
-        return target::namesake(&node, name).await;
-    }
-    let is_person = false;
-    target::doubt(&node, name, is_person).await
 }
 
 /// Returns the room that a user means.

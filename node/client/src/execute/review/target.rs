@@ -16,7 +16,9 @@ pub async fn doubt(node: &Client, room: &RoomName, is_person: bool) -> Result<Op
     }
     if is_new_public_room(node, room).await? && has_closed_rooms(node).await? {
         let advice = "`distchat rooms` lists yours";
-        return Ok(Some(format!("{room} would be a new public room, which anybody on the network can read; {advice}")));
+        return Ok(Some(format!(
+            "{room} would be a new public room for you, which anybody on the network can read; {advice}"
+        )));
     }
     // Outside of a team, the node refuses a post in a room that others have moved on from.
     if is_person && room.team().is_some() {
@@ -40,13 +42,21 @@ pub fn refusal_in_pipe(doubt: &str, room: &RoomName) -> String {
     format!("{doubt}; if you do mean {room}, post with `distchat send {room} --lines --yes`")
 }
 
-/// Whether a room is public, and the profile does not use it yet.
+/// Whether a room is public, and the user is not in it, and has neither joined it nor written there.
 async fn is_new_public_room(node: &Client, room: &RoomName) -> Result<bool, Problem> {
     if !room.is_public() {
         return Ok(false);
     }
     let stored = node.stored_rooms().await?;
-    Ok(stored.iter().all(|stored| stored.name != *room))
+    if stored.iter().all(|stored| stored.name != *room) {
+        return Ok(true);
+    }
+    // Others' messages do not count: a look into the room fetches them, even that of a refused pipe.
+    let is_open = node.room(room).is_some();
+    let is_joined = node.profile_state().await?.joined.contains(room);
+    let counts = node.line_counts(Some(room.clone())).await?;
+    let has_written = counts.iter().any(|count| count.author == node.author());
+    Ok(!is_open && !is_joined && !has_written)
 }
 
 /// Whether the user has a team or a private room, and so cannot be taken to write in public.

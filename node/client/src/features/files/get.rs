@@ -267,8 +267,9 @@ fn write_problem(error: io::Error, name: &str, to: &SaveTarget, mode: Mode) -> P
 }
 
 pub(super) fn name_taken(name: &str, folder: &Path) -> Problem {
-    let hint = "move that away, or save to another place";
-    Problem::new("file-exists", format!("{name} is not saved, since its name is taken in {}: {hint}", folder.display()))
+    let taken = folder.join(name);
+    let hint = "move that away, or save under another name";
+    Problem::new("file-exists", format!("{name} is not saved, since its name is taken by {}: {hint}", taken.display()))
 }
 
 /// Runs `work` on a thread that may block, and names the target in its error.

@@ -58,7 +58,8 @@ operations! {
         // Opening a room stores it. A public room that was only looked into, and stayed empty, may be a typo.
         rooms.retain(|room| {
             let is_unused = room.name.is_public() && room.messages == 0 && !joined.contains(&room.name);
-            !is_unused || self.node.room(&room.name).is_some()
+            let is_kept_open = self.node.room(&room.name).is_some() && !self.visits.is_only_visited(&room.name);
+            !is_unused || is_kept_open
         });
         Ok(rooms)
     }
