@@ -167,7 +167,7 @@ fn missing_days_are_shown_until_a_member_brings_them() {
     let searched = attempt(&bob, &["search", "please"]);
     assert!(searched.stderr.concat().contains(MISSING) && !searched.stdout.concat().contains(MISSING), "{searched:?}");
     let bundle = bob.profile_dir().with_file_name("bundle");
-    assert_has(&run_plain(&bob, &["export", GENERAL, "-o", bundle.to_str().unwrap()], "", 0), MISSING);
+    assert_has(&run_plain(&bob, &["export", GENERAL, "-o", bundle.to_str().unwrap()], "", UNCONFIRMED), MISSING);
 
     // Cyd was away just as long, and has no conversation with Ann yet. Meeting her settles only her own messages.
     let _cyds_chat = cyd.clone().start();
@@ -211,10 +211,10 @@ fn wiped_relay_and_short_keep_leave_gaps_also_for_a_backup_and_a_newcomer() {
         }
     }
     relay.restart();
-    // Members deposit again, so scripts do not fail. The notice stays until they meet.
-    assert_has(&sync(&bob, "p/team", 0), MISSING);
-    sync(&ann, "p/team", 0);
-    assert_has(&sync(&bob, "p/team", 0), "before the wipe");
+    // Members deposit again. Whether that is all, they know only when they meet.
+    assert_has(&sync(&bob, "p/team", UNCONFIRMED), MISSING);
+    sync(&ann, "p/team", UNCONFIRMED);
+    assert_has(&sync(&bob, "p/team", UNCONFIRMED), "before the wipe");
     let mut chats = [ann.clone(), bob.clone()].map(Launch::start);
     wait_no_gap(&bob, "p/team");
     go_away(&mut chats, "p/team");
@@ -247,7 +247,7 @@ fn wiped_relay_and_short_keep_leave_gaps_also_for_a_backup_and_a_newcomer() {
     run(&restored, &["restore", backup.to_str().unwrap()]);
     assert_gap(&restored, "p/team");
     run(&dan, &["accept", &invitation]);
-    assert_has(&sync(&dan, "p/team", 0), "messages up to");
+    assert_has(&sync(&dan, "p/team", UNCONFIRMED), "messages up to");
 }
 
 #[test]

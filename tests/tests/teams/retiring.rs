@@ -172,7 +172,7 @@ fn member_goes_on_with_warnings_and_admin_waits() {
     }
 
     let said = run_plain(dan.launch(), &["retire", "--yes"], "", 0);
-    assert_has(&said, "has left the team acme, but can still read p/plans");
+    assert_has(&said, "because they have left your team");
     assert_has(&said, "large.bin (8.0 MB) in acme/general");
     assert!(get(&machine.chat("dan-retired"), GENERAL, "large.bin") == content);
 

@@ -5,7 +5,7 @@ use std::{fs, path::PathBuf};
 use distchat_tests::{
     Key, Launch, Machine, Terminal,
     helpers::{
-        command::run,
+        command::{run, run_plain},
         page::open_page,
         relay::{LocalRelay, remote},
         screen::{enter, stop},
@@ -82,8 +82,8 @@ fn page_gets_a_file_from_the_relay_and_advises_a_sender_while_it_matters() {
     let launch = home.chat("ann").nick("ann");
     let bob = remote("bob");
     run(&bob, &["accept", &relay.team(&launch)]);
-    for (name, size) in [("plan.bin", FITS), ("dump.bin", TOO_LARGE)] {
-        run(&bob, &["share", "p/team", new_file(&bob, name, size).to_str().unwrap()]);
+    for (name, size, exit) in [("plan.bin", FITS, 0), ("dump.bin", TOO_LARGE, 7)] {
+        run_plain(&bob, &["share", "p/team", new_file(&bob, name, size).to_str().unwrap()], "", exit);
     }
 
     let (_server, mut ann) = open_page(&home, launch.clone().room("p/team"));

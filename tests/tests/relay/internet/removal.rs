@@ -43,7 +43,7 @@ fn member_is_told_and_invited_after_35_days() {
     let [ann, bob] = [ann, bob].map(|chat| chat.launch().clone().clock("+35d"));
     run(&ann, &["send", "p/team", "a month on"]);
     assert_has(&finding(&bob, "moved-on").unwrap().to_string(), "removed eve");
-    assert_has(&run_plain(&bob, &["send", "p/team", "back again"], "", 0), "removed eve");
+    assert_has(&run_plain(&bob, &["send", "p/team", "back again"], "", 2), "removed eve");
     run(&bob, &["accept", "p/team"]);
     let history = attempt(&bob, &["history", "p/team", "--sync"]);
     assert_has(&history.stdout.concat(), "a month on");

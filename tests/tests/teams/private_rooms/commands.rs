@@ -118,7 +118,7 @@ fn group_message_is_used_again_and_keeps_its_members() {
     assert_refused(bob.launch(), &["remove", &group, "cyd", "--yes"], "stay the same");
     assert_refused(bob.launch(), &["send", "@ann,@bob", "only two"], "at least two others");
     for near_miss in ["bob,cyd", "@bob,"] {
-        decline(ann.launch(), &["send", near_miss, "by mistake"], "post in the public room anyway?");
+        decline(ann.launch(), &["send", near_miss, "by mistake"], "send it anyway?");
     }
     let forgetting = attempt(ann.launch(), &["forget", "dm/bob,dan", "--yes"]);
     assert_has(&forgetting.stderr.concat(), "you have no group message");
