@@ -26,8 +26,10 @@ pub(super) struct Outcome {
 }
 
 impl Outcome {
+    /// Whether the command has had its effect, be it only on this computer for now.
     pub(super) fn is_success(&self) -> bool {
-        self.code == Some(0)
+        let is_only_here = self.code == Some(7) && self.stderr.contains("this is saved here");
+        self.code == Some(0) || is_only_here
     }
 
     /// Line mode prints its errors as JSON, and commands print theirs on stderr.
