@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use distchat_tests::{
     Chat, Lan, Launch, PATIENCE,
     helpers::{
-        command::{attempt, has_command, run, run_plain, string_of},
+        command::{attempt, has_command, run, string_of},
         devices::link,
         files::{get, share},
         private::invitation_to,

@@ -359,7 +359,7 @@ impl Session {
             Ok(None) => {}
             Err(complaint) => {
                 self.destination.line_refused(tries_to_enter);
-                self.report_failed_command(complaint.into());
+                self.report_failed_command(complaint);
             }
             Ok(Some(Command::Post(Post::Text { text }))) => self.post_text(room, text),
             Ok(Some(command)) => {

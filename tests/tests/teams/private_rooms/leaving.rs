@@ -5,7 +5,6 @@ use distchat_tests::{
     helpers::{
         command::{assert_has, assert_refused, attempt, patient, run, run_plain, texts},
         disk::is_on_disk,
-        files::share,
         relay::{LocalRelay, remote},
         screen::{answer, cancel, enter, sit, stop, wait_gone, wait_posted},
         team::{GENERAL, create_remote_team, create_room, fetch, room_in},
