@@ -3,7 +3,7 @@
 use distchat_tests::{
     Chat,
     Nat::{self, Preserving, Symmetric},
-    helpers::chats::talk,
+    helpers::{chats::talk, command::run},
     skip,
 };
 
@@ -14,6 +14,14 @@ fn enter(chats: &[&Chat], room: &str) {
         chat.send(&format!("/join {room}"));
         assert_eq!(chat.ask("/fingerprint", "fingerprint")["room"], room);
     }
+}
+
+/// A script whose profile has a private room starts a public one only with a yes.
+fn start_public_room(chats: &[&Chat], room: &str) {
+    for chat in chats {
+        run(chat.launch(), &["send", room, "--yes", "hungry"]);
+    }
+    enter(chats, room);
 }
 
 /// Ann and Cem are in one office, Bob is in the other. Bob's `general` has no home yet, so it would take anybody on a LAN.
@@ -91,7 +99,7 @@ fn neighbours_share_new_public_rooms_and_need_no_relay() {
     // Now the relay and the LAN both name the other, in either order.
     bob.restart_as(|launch| launch.room("p/team"));
     wait_routes(&ann, &bob, "direct");
-    enter(&[&ann, &bob], "lunch");
+    start_public_room(&[&ann, &bob], "lunch");
     talk(&ann, &bob, "noodles");
 
     relay.process.kill9();
@@ -116,6 +124,6 @@ fn neighbours_who_met_at_the_relay_first_share_public_rooms() {
     wait_routes(&ann, &bob, "relayed");
     net.lan().isolate(&[0, 1], false);
     wait_routes(&ann, &bob, "direct");
-    enter(&[&ann, &bob], "lunch");
+    start_public_room(&[&ann, &bob], "lunch");
     talk(&ann, &bob, "noodles");
 }
