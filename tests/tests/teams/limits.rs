@@ -3,7 +3,7 @@
 use distchat_tests::{
     Machine, PATIENCE,
     helpers::{
-        command::{attempt, run, texts},
+        command::{attempt, patient, run, texts},
         devices::link,
         wait::eventually,
     },
@@ -29,7 +29,7 @@ fn colleagues_room_opens_beyond_the_limit_and_closes_no_other() {
         run(bob.launch(), &["send", room, "after the start"]);
     }
     let laptop = machine.chat("laptop");
-    link(bob.launch(), &laptop);
+    link(bob.launch(), &patient(&laptop));
     assert_eq!(texts(&laptop, "p/own99"), ["after the start"]);
 
     let creates = || attempt(bob.launch(), &["private", "more", "--keep", "30d"]);

@@ -120,7 +120,7 @@ fn join_in_a_team_asks_a_person_and_refuses_a_script() {
 
     let script = in_team.clone().run(b"/join builds\ngreen\n");
     assert_eq!(script.code, Some(1), "{script:?}");
-    assert!(script.stderr.concat().contains("builds would be a new public room"), "{script:?}");
+    assert!(script.stdout.concat().contains("builds would be a new public room"), "{script:?}");
     assert!(!has_room(&ann, "builds"));
 
     let lines = Terminal::start(in_team.env("TERM", "dumb"), WIDE);
@@ -135,9 +135,9 @@ fn join_in_a_team_asks_a_person_and_refuses_a_script() {
     // Whoever is out of the team cannot create a room there.
     run(&ann, &["team", "leave", "acme", "--yes"]);
     let former = ann.room(GENERAL).run(b"/join alumni\n");
-    let warning = former.stderr.concat();
-    assert!(warning.contains("alumni is a public room"), "{former:?}");
-    assert!(!warning.contains("/team room"), "{former:?}");
+    let refusal = former.stdout.concat();
+    assert!(refusal.contains("alumni would be a new public room"), "{former:?}");
+    assert!(!refusal.contains("/team room"), "{former:?}");
 }
 
 #[test]
