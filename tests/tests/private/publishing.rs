@@ -63,7 +63,7 @@ fn script_of_a_team_guesses_no_room() {
     for pipe in [&["--room", "hr"][..], &["--room", "hr", "--nick", "cron"], &["--room", "hr"]] {
         assert_has(&refusal(ann, pipe, "secret\n"), "acme/hr");
     }
-    assert_has(&run_plain(ann, &[], "/join wages\nsecret\n", 1), "a new public room");
+    assert_has(&run_plain(ann, &[], "/join wages\nsecret\n", 2), "a new public room");
     assert_has(&run_plain(ann, &["--room", "acme/hr"], "/join wages\nsecret\n", 1), "a new public room");
     assert!(texts(ann, "acme/hr").is_empty());
 
