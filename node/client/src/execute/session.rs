@@ -134,6 +134,7 @@ pub async fn visit(node: Client, rooms: Vec<RoomName>, nick: Option<String>) -> 
     let is_visit = true;
     let mut outcome = open_each(&node, rooms, is_visit).await;
     outcome.nick = nick;
+    add_first_notices(&node, &mut outcome).await;
     outcome
 }
 
@@ -169,7 +170,12 @@ pub async fn begin(node: Client, rooms: Vec<RoomName>, nick: Option<String>, is_
             Err(problem) => outcome.reports.push(problem.into()),
         }
     }
-    outcome.reports.extend(outcome.current.as_ref().and_then(|room| commands::namesake_notice(&node, room)));
-    outcome.reports.extend(private::waiting(&node).await.into_iter().map(Report::Private));
+    add_first_notices(&node, &mut outcome).await;
     outcome
+}
+
+/// Points to a private namesake of the current room, and to the requests and invitations that wait.
+async fn add_first_notices(node: &Client, outcome: &mut Outcome) {
+    outcome.reports.extend(outcome.current.as_ref().and_then(|room| commands::namesake_notice(node, room)));
+    outcome.reports.extend(private::waiting(node).await.into_iter().map(Report::Private));
 }
