@@ -28,19 +28,13 @@ pub fn offer(old: &Launch, options: &[&str]) -> (Chat, String) {
 
 /// Makes a profile a device of another one's user.
 pub fn link(old: &Launch, new: &Launch) {
-    link_with_exit(old, new, &[0]);
-}
-
-/// Like [`link`], where `link` may end with any of these exit codes.
-pub fn link_with_exit(old: &Launch, new: &Launch, exit_codes: &[i32]) {
     let (mut offering, code) = offer(old, &["--yes"]);
     let mut linking = Chat::start(command(new, &["link", &code]));
     linking.close_input();
     wait_event(&linking, "linked");
     assert_eq!(linking.events()[0]["event"], "linked");
     // It then copies every room, and a test may have a hundred.
-    let exit_code = linking.wait_exit(5 * PATIENCE).code();
-    assert!(exit_code.is_some_and(|code| exit_codes.contains(&code)), "{}", linking.report());
+    assert!(linking.wait_exit(5 * PATIENCE).success(), "{}", linking.report());
     assert!(offering.wait_exit(PATIENCE).success(), "{}", offering.report());
 }
 

@@ -29,8 +29,7 @@ fn assert_delivered_in_both_orders(firewalled: &[usize]) {
         let mut ann = lan.host(CHAT).chat("ann").room("general").start();
 
         let text = format!("from port {port}");
-        // The dialler's own tests check how soon it dials.
-        let sent = command(&sender, &["send", "general", &text, "--wait", "1", "--timeout", "30"]).run(b"");
+        let sent = command(&sender, &["send", "general", &text, "--wait", "1", "--timeout", "3"]).run(b"");
         assert_eq!(sent.code, Some(0), "{sent:?}");
         ann.wait_text(&text);
 

@@ -4,7 +4,7 @@ use distchat_tests::{
     Machine, PATIENCE,
     helpers::{
         command::{attempt, run, texts},
-        devices::link_with_exit,
+        devices::link,
         wait::eventually,
     },
 };
@@ -29,8 +29,7 @@ fn colleagues_room_opens_beyond_the_limit_and_closes_no_other() {
         run(bob.launch(), &["send", room, "after the start"]);
     }
     let laptop = machine.chat("laptop");
-    // On a busy machine, some of the empty rooms do not answer in time, and `link` says so.
-    link_with_exit(bob.launch(), &laptop, &[0, 7]);
+    link(bob.launch(), &laptop);
     assert_eq!(texts(&laptop, "p/own99"), ["after the start"]);
 
     let creates = || attempt(bob.launch(), &["private", "more", "--keep", "30d"]);
