@@ -55,6 +55,7 @@ impl PrivateRoom {
             followed_ms: self.followed_ms,
             via: self.via,
             team: None,
+            is_by_invitation: false,
         };
         if let Some(at_ms) = self.replaced_ms {
             entry.depart(at_ms, self.successor);

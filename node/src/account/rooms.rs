@@ -52,6 +52,9 @@ pub(crate) struct RoomEntry {
     /// The team that it belongs to: as one of its rooms, or as an earlier room of one.
     #[serde(default)]
     pub(crate) team: Option<TeamId>,
+    /// Whether the user has joined by an invitation. Then somebody else is in it, even if nobody is known yet.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_by_invitation: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -133,6 +136,7 @@ impl RoomEntry {
             followed_ms: None,
             via: Via::default(),
             team: None,
+            is_by_invitation: false,
         }
     }
 

@@ -61,6 +61,7 @@ pub(super) fn enter(step: &mut Step<'_>, room: &SecretName, observed: &Observed)
     adopt(step, room, observed);
     step.account.rooms.set_joined(room.topic, true);
     if is_new && step.account.rooms.get(room.topic).is_some_and(RoomEntry::is_current) {
+        step.edit(room.topic, |entry| entry.is_by_invitation = true);
         step.intend(IntentKind::Introduce(room.clone()));
     }
 }

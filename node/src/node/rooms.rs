@@ -62,6 +62,11 @@ impl Node {
         account.rooms.is_left(RoomId::of(&full_name).topic())
     }
 
+    /// Whether the user has joined a private room by an invitation. Somebody else is then in it, known or not.
+    pub fn is_by_invitation(&self, room: &RoomName) -> bool {
+        self.inner.account.read().rooms.find(room).is_some_and(|entry| entry.is_by_invitation)
+    }
+
     /// Counts the lines of each author in a stored room, or in all of them.
     ///
     /// # Errors

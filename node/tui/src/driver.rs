@@ -166,15 +166,15 @@ impl Chat {
         if let Some(notice) = self.options.session.resume_new_room(&self.node, &self.app.node.state).await {
             self.app.notice(&notice);
         }
-        let team_start = self.options.session.team_start(&self.node).await.unwrap_or_else(|problem| {
+        let private_start = self.options.session.private_start(&self.node).await.unwrap_or_else(|problem| {
             self.app.error_notice(&problem.message);
-            Some(session::TeamStart::default())
+            Some(session::PrivateStart::default())
         });
-        if let Some(notice) = team_start.as_ref().and_then(|start| start.notice.as_ref()) {
+        if let Some(notice) = private_start.as_ref().and_then(|start| start.notice.as_ref()) {
             self.app.notice(notice);
         }
         // The room on the screen is shown before the others are opened: there may be thousands.
-        let first = self.app.begin(&self.options.session, team_start.as_ref()).into_iter().collect();
+        let first = self.app.begin(&self.options.session, private_start.as_ref()).into_iter().collect();
         let nick = self.options.session.nick.clone();
         let is_person = true;
         let opening = session::begin(self.node.clone(), first, nick, is_person);

@@ -115,7 +115,6 @@ pub(super) fn line_of_answer(button: &Button) -> Option<String> {
         Button::GoOnline => "/online".to_owned(),
         Button::TrustEverybodyHere => "/here yes".to_owned(),
         Button::Admit { author } => format!("/admit {author}"),
-        Button::GuardRooms { on } => format!("/here guard {}", if *on { "on" } else { "off" }),
         Button::AnswerLink { allow } => format!("/link {}", yes_or_no(*allow)),
         Button::AcceptCopy { device } => format!("/devices accept {device}"),
         Button::Accept { invitation: Some(id) } => format!("/accept {}", id.expose()),

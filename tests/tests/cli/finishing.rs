@@ -7,7 +7,7 @@ use distchat_tests::{
         chats::pair,
         command::{assert_has, attempt, author, has_text, run, run_plain, texts},
         files::{path_text, user_file},
-        private::members,
+        private::{invitation_to, members},
         relay::{LocalRelay, remote},
         team::{GENERAL, create_remote_team, create_team},
         wait::{eventually, greet},
@@ -194,4 +194,13 @@ fn only_member_of_a_team_is_in_sync() {
     run(&ann, &["team", "create", "acme"]);
     run(&ann, &["send", GENERAL, "alone"]);
     assert_eq!(run(&ann, &["history", GENERAL, "--sync"])[0]["text"], "alone");
+}
+
+#[test]
+fn whoever_has_printed_the_invitation_counts_as_a_member() {
+    let machine = Machine::loopback();
+    let [ann, bob] = ["ann", "bob"].map(|name| machine.chat(name));
+    run(&ann, &["private", "plans"]);
+    run(&bob, &["accept", &invitation_to(&ann, "p/plans"), "--linger", "0"]);
+    assert_has(&assert_stays_here(&bob, &["send", "p/plans", "hello"]), "nobody else in p/plans");
 }

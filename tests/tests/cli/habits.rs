@@ -2,7 +2,11 @@
 
 use std::{fs, process::Stdio};
 
-use distchat_tests::{Chat, Finished, Launch, Machine, PATIENCE, helpers::command, is};
+use distchat_tests::{
+    Chat, Finished, Launch, Machine, PATIENCE,
+    helpers::{command, screen},
+    is,
+};
 
 const USAGE: Option<i32> = Some(2);
 const NOTHING: Option<i32> = Some(8);
@@ -249,4 +253,31 @@ fn nick_of_a_command_renames_nobody() {
     let chat = ann.clone().room("general").start();
     assert_eq!(nick_of_post("cron"), "ann");
     assert_eq!(chat.say_and_wait("still me").nick, "ann");
+}
+
+#[test]
+fn nick_of_a_pipe_renames_no_person() {
+    let machine = Machine::loopback();
+    let ann = alone(&machine).room("general");
+    let mut window = screen::sit(ann.clone().nick("Ann"), screen::WIDE);
+    screen::enter(&window, "by hand");
+    screen::wait_posted(&window, "by hand");
+    screen::stop(&mut window);
+
+    let refused = ann.clone().nick("cron").run(b"by a job\n");
+    assert!(refused.code == USAGE && says(&refused, "would rename Ann"), "{refused:?}");
+    assert_eq!(ann.nick("Ann").run(b"under the same name\n").code, Some(0));
+    let history = command::run(&machine.chat("ann"), &["history", "general", "--linger", "0"]);
+    let nicks: Vec<_> = history.iter().map(|message| &message["nick"]).collect();
+    assert_eq!(nicks, ["Ann", "Ann"]);
+}
+
+#[test]
+fn search_fails_if_it_prints_less_than_was_asked_for() {
+    let machine = Machine::loopback();
+    let many = format!("rare\n{}", "frequent\n".repeat(1_001));
+    assert_eq!(run(&machine, &["send", "r", "--lines"], many.as_bytes()).code, Some(0));
+    assert_eq!(run(&machine, &["search", "rare", "-n", "2000"], b"").code, Some(0));
+    let cut = run(&machine, &["search", "frequent", "-n", "2000"], b"");
+    assert!(cut.code == USAGE && says(&cut, "only the newest 1000"), "{:?}", cut.stderr);
 }

@@ -3,7 +3,7 @@
 use std::fs;
 
 use distchat_tests::{
-    Chat, Machine, PATIENCE,
+    Chat, Machine, PATIENCE, gauge,
     helpers::chats::{pair, texts},
     is, is_message,
 };
@@ -150,4 +150,21 @@ fn departing_peer_is_reported() {
     bob.wait_from(mark, "ann gone", PATIENCE, |event| {
         is(event, "peer") && event["state"] == "disconnected" && event["peer_id"] == peer
     });
+}
+
+#[test]
+fn signal_fails_a_pipe_whose_message_is_not_saved() {
+    let machine = Machine::loopback();
+    let node = machine.chat("ann").start();
+    let mut pipe = machine.chat("ann").start();
+    pipe.say_and_wait("saved");
+    gauge::stop(node.pid());
+    pipe.say("on its way");
+    // The error shows that the line before it was read.
+    pipe.ask("/no-such-command", "error");
+    pipe.sigterm();
+    let status = pipe.wait_exit(PATIENCE);
+    gauge::resume(node.pid());
+    assert_eq!(status.code(), Some(1), "{}", pipe.report());
+    assert!(pipe.stderr().concat().contains("before it had saved all messages"), "{}", pipe.report());
 }

@@ -114,7 +114,9 @@ fn key_that_a_thief_offers_is_not_invited() {
     run(&ann, &["send", "p/team", "hello"]);
     run(&ann, &["invite", "p/team", &bob]);
     copy_profile(&ann, &thief);
-    assert_eq!(command(&thief, &["retire"]).run(b"y\nn\n").code, Some(0));
+    let declined = command(&thief, &["retire"]).run(b"y\nn\n");
+    assert_eq!(declined.code, Some(1), "{declined:?}");
+    assert!(declined.stderr.concat().contains("your old key can still read p/team"), "{declined:?}");
     run(&thief, &["dismiss", "p/team"]);
     run(&thief, &["send", "p/team", "it is me"]);
     let bundle = thief.profile_dir().with_extension("bundle");

@@ -6,7 +6,7 @@ use distchat_tests::{
     Chat, Key, Launch, Machine, PATIENCE, Terminal,
     helpers::{
         chats::pair,
-        command::{attempt, command, run},
+        command::{attempt, command, patient, run},
         files::{folder, path_text, share},
         screen::{enter, sit},
         shell::wrapped,
@@ -188,6 +188,9 @@ fn hidden_files_stay_out_unless_asked_for_and_patterns_exclude() {
     assert_exit(&share(&["--exclude", "[a"]), 2, "matches nothing");
     ann.ask(&format!("/share {} --exclude .* --exclude=src/*.log", proj.display()), "shared");
     assert_eq!(archived(launch), ["a.log", "src", "src/main.rs"]);
+
+    let settings = tree(launch, "settings", &[".env"]);
+    assert_exit(&attempt(launch, &["share", "general", path_text(&settings)]), 2, "all files are hidden");
 }
 
 #[test]
@@ -267,4 +270,19 @@ fn get_warns_if_a_newer_file_may_exist() {
     assert_eq!(finished.code, Some(0), "{finished:?}");
     assert!(finished.stderr.concat().contains("general could not catch up"), "{finished:?}");
     assert_eq!(fs::read(saved_in.join("plan.txt")).unwrap(), b"first draft");
+}
+
+#[test]
+fn get_catches_up_in_a_room_that_the_running_node_has_closed() {
+    let machine = Machine::loopback();
+    let ann = machine.chat("ann");
+    share(&ann.clone().options(["--linger", "0"]), "general", "plan.txt", b"first draft");
+    let bob = machine.chat("bob").room("general").start();
+    run(&ann, &["send", "general", "here is the plan", "--wait", "1"]);
+    share(bob.launch(), "general", "plan.txt", b"second draft");
+
+    let _node = ann.clone().room("other").start();
+    let saved_in = folder(&ann, "in");
+    run(&patient(&ann), &["get", "general", "-o", path_text(&saved_in)]);
+    assert_eq!(fs::read(saved_in.join("plan.txt")).unwrap(), b"second draft");
 }

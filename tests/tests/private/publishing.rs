@@ -40,6 +40,8 @@ fn script_with_a_private_room_starts_no_public_one() {
         let said = refusal(&ann, command, "");
         assert!(said.contains(hint) && said.contains("--yes"), "{command:?}: {said}");
     }
+    assert_has(&refusal(&ann, &["--room", "whales"], "x\n"), "a new public room");
+    assert_has(&refusal(&ann, &[], "x\n"), "--room p/team");
     let rooms = run(&ann, &["rooms"]);
     assert_eq!(rooms[0]["rooms"].as_array().unwrap().len(), 1, "{rooms:?}");
 
@@ -63,6 +65,7 @@ fn script_of_a_team_guesses_no_room() {
     for pipe in [&["--room", "hr"][..], &["--room", "hr", "--nick", "cron"], &["--room", "hr"]] {
         assert_has(&refusal(ann, pipe, "secret\n"), "acme/hr");
     }
+    assert_has(&refusal(ann, &["--room", "salaries"], "secret\n"), "a new public room");
     assert_has(&run_plain(ann, &[], "/join wages\nsecret\n", 2), "a new public room");
     assert_has(&run_plain(ann, &["--room", "acme/hr"], "/join wages\nsecret\n", 1), "a new public room");
     assert!(texts(ann, "acme/hr").is_empty());

@@ -1,4 +1,4 @@
-//! Where the first greeting goes on a profile with a team, if no room is named.
+//! Where the first greeting goes on a profile with a team or a private room, if no room is named.
 
 use distchat_tests::{
     Launch, Machine, Terminal,
@@ -26,6 +26,21 @@ fn chat_begins_in_the_team_after_accept() {
     let window = sit(machine.chat("bob"), WIDE);
     enter(&window, "hello, colleagues");
     assert_eq!(room_of(&ann, "hello, colleagues"), GENERAL);
+}
+
+#[test]
+fn chat_begins_in_a_private_room_unless_a_public_one_was_joined() {
+    let ann = newcomer(&Machine::loopback(), "ann");
+    run(&ann, &["private", "board"]);
+    let mut window = sit(ann.clone(), WIDE);
+    enter(&window, "for the board");
+    wait_posted(&window, "for the board");
+    enter(&window, "/join general");
+    wait_room(&window, "general");
+    stop(&mut window);
+    assert_eq!(texts(&ann, "p/board"), ["for the board"]);
+
+    wait_room(&sit(ann, WIDE), "general");
 }
 
 #[test]

@@ -58,8 +58,8 @@ pub(crate) struct Args {
     pub(crate) config: Option<PathBuf>,
 
     /// Room to open; may be repeated, and what you type goes to the first; without it, the full-screen chat opens the
-    /// rooms that you were in; with a team, a chat begins there, and a pipe posts nothing
-    #[arg(long = "room", value_name = "NAME", default_value = "lobby", value_parser = room_name::parse)]
+    /// rooms that you were in; with a team or only private rooms, a chat begins there, and a pipe posts nothing
+    #[arg(long = "room", value_name = "NAME", default_value = session::DEFAULT_ROOM, value_parser = room_name::parse)]
     pub(crate) rooms: Vec<RoomName>,
 
     /// Whether a flag, the environment or the file has given the rooms.

@@ -36,9 +36,12 @@ impl Session {
                 Some(code) => Err(Failure { message: String::new(), code }),
                 None => Ok(()),
             },
+            StopReason::Signal if self.outbox.has_posts() => {
+                Err(Failure::unexpected("distchat was stopped before it had saved all messages".to_owned()))
+            }
             StopReason::Signal => Ok(()),
             StopReason::Closed(closed) => closed.into_result(),
-            StopReason::Failed(message) => Err(Failure::unexpected(message)),
+            StopReason::Failed(failure) => Err(failure),
         };
         // Dropping the old outbox gives up the posts that are not yet acknowledged.
         self.outbox = Outbox::new(self.node.clone(), self.outbox.policy());

@@ -24,8 +24,8 @@ use distchat_client::base::stdio::output::OutputClosed;
 use distchat_client::base::system::signals::Signals;
 use distchat_client::execute::outbox::{Finished, Outbox};
 use distchat_client::execute::review::attempt::{self, LineOrigin};
-use distchat_client::execute::review::{Entry, Facts, Verdict, review, target};
-use distchat_client::execute::session::{self, SessionOptions, TeamStart};
+use distchat_client::execute::review::{Entry, Facts, Verdict, review};
+use distchat_client::execute::session::{self, PrivateStart, SessionOptions};
 use distchat_client::execute::{Outcome, profile, slash};
 use distchat_client::features::files::deposit::{AwaitedDeposits, DepositNews};
 use distchat_client::features::handover;
@@ -103,7 +103,7 @@ enum StopReason {
     /// Nothing can be written any more.
     Closed(OutputClosed),
     /// It makes no sense to continue.
-    Failed(String),
+    Failed(Failure),
 }
 
 /// Waits for the future, or for ever if there is none. Removes it when it is done.
@@ -212,6 +212,11 @@ impl Session {
 
     /// Opens the rooms, chats, and leaves.
     pub(crate) async fn run(mut self) -> Result<(), Failure> {
+        if !self.is_person()
+            && let Err(problem) = self.options.check_nick_of_script(&self.node).await
+        {
+            return self.finish(StopReason::Failed(problem.into())).await;
+        }
         self.begin().await;
         let stop = loop {
             self.leave_if_done();
@@ -251,9 +256,9 @@ impl Session {
                 Ok(state) => self.person_state = Some(state),
                 Err(problem) => self.printer.say(&problem.into()),
             }
+            self.avoid_default_room().await;
         }
-        self.avoid_default_room().await;
-        let is_refused = self.refuse_doubtful_room().await;
+        let is_refused = !is_person && self.refuse_doubtful_room().await;
         if let Some(state) = &self.person_state
             && let Some(notice) = self.options.resume_new_room(&self.node, state).await
         {
@@ -270,36 +275,22 @@ impl Session {
         }
     }
 
-    /// On a profile with a team, a person begins in the team. A script still reads the default room, but cannot post there.
+    /// Lets a person begin in their team or private room, if they have named no room.
     async fn avoid_default_room(&mut self) {
-        let team_start = self.options.team_start(&self.node).await.unwrap_or_else(|problem| {
+        let start = self.options.private_start(&self.node).await.unwrap_or_else(|problem| {
             self.printer.say(&problem.into());
-            Some(TeamStart::default())
+            Some(PrivateStart::default())
         });
-        let Some(team_start) = team_start else { return };
-        if self.is_person() {
-            self.options.rooms = team_start.room.into_iter().collect();
-            self.say_if_any(team_start.notice.map(Report::Notice));
-        } else if let Some(default_room) = self.options.rooms.first() {
-            let example = team_start.room.as_ref().map_or("TEAM/ROOM", RoomName::as_str);
-            let reason = format!(
-                "this profile has a team, so name the room: `--room {example}`, or `--room {default_room}` for everybody \
-                 on this network"
-            );
-            self.destination.refuse_posts_in(default_room.clone(), reason);
-        }
+        let Some(start) = start else { return };
+        self.options.rooms = start.room.into_iter().collect();
+        self.say_if_any(start.notice.map(Report::Notice));
     }
 
-    /// A script reads the room that it has named, but cannot post there if the name may mean one with fewer readers.
-    /// Returns whether that is so.
+    /// A script reads its first room, but cannot post there if it may mean one with fewer readers. Returns whether that is so.
     async fn refuse_doubtful_room(&mut self) -> bool {
-        let is_named_by_script = self.options.rooms_are_given && !self.is_person();
-        let Some(room) = self.options.rooms.first().filter(|_| is_named_by_script).cloned() else { return false };
-        let reason = match Box::pin(target::namesake(&self.node, &room)).await {
-            Ok(None) => return false,
-            Ok(Some(doubt)) => target::refusal_in_pipe(&doubt, &room),
-            Err(problem) => problem.message,
-        };
+        let Some(room) = self.options.rooms.first().cloned() else { return false };
+        let doubt = Box::pin(self.options.doubt_about_script(&self.node, &room)).await;
+        let Some(reason) = doubt.unwrap_or_else(|problem| Some(problem.message)) else { return false };
         self.destination.refuse_posts_in(room, reason);
         true
     }
@@ -462,7 +453,7 @@ impl Session {
             sent = self.printer.stdout.send(), if has_output => return sent.err().map(StopReason::Closed),
             event = self.events.next(), if !has_output && !self.requests.is_full() => match event {
                 Some(first) => self.handle_events(first),
-                None => return Some(StopReason::Failed("distchat has stopped unexpectedly".to_owned())),
+                None => return Some(StopReason::Failed(Failure::unexpected("distchat has stopped unexpectedly".to_owned()))),
             },
             contacts = self.requests.next_contacts() => self.say_released(&contacts),
             Some(finished) = self.outbox.next() => return self.handle_finished(finished),
@@ -642,7 +633,7 @@ impl Session {
         if outcome.quit {
             self.input.quit();
         }
-        outcome.failure.map(StopReason::Failed)
+        outcome.failure.map(Failure::unexpected).map(StopReason::Failed)
     }
 
     /// Tells a person who has no name in a room how they will appear.

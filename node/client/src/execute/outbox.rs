@@ -130,6 +130,11 @@ impl Outbox {
         self.commands > 0
     }
 
+    /// Whether a post is not known to be on disk yet.
+    pub fn has_posts(&self) -> bool {
+        self.started_posts > 0 || self.waiting.iter().any(|job| matches!(job, QueuedJob::Post { .. }))
+    }
+
     pub fn is_empty(&self) -> bool {
         self.waiting.is_empty() && self.is_idle() && self.transfers.is_empty()
     }

@@ -5,11 +5,16 @@ use std::time::Duration;
 
 use distchat_node::{ProfileState, RoomName, TeamStanding};
 
+use crate::base::room_kind::RoomKind;
+use crate::execute::review::target;
 use crate::execute::{Outcome, commands, profile};
 use crate::features::homes::new_room;
 use crate::features::private;
 use crate::model::report::Report;
 use crate::rpc::{Client, Problem};
+
+/// The room of a chat that names none.
+pub const DEFAULT_ROOM: &str = "lobby";
 
 /// The options that all chats have.
 #[derive(Clone, Debug)]
@@ -33,19 +38,33 @@ pub struct SessionOptions {
     pub second_window: Option<String>,
 }
 
-/// How a chat begins on a profile with a team, if the user has named no room. What they write first is probably meant for
-/// colleagues, so it must not go to a public room.
+/// How a chat begins on a profile with a team or a private room, if the user has named no room. What they write first is
+/// probably not meant for the public.
 #[derive(Clone, Debug, Default)]
-pub struct TeamStart {
-    /// The team's room to begin in. A newcomer who waits to be let in has none.
+pub struct PrivateStart {
+    /// The room to begin in. A newcomer who waits to be let into a team has none.
     pub room: Option<RoomName>,
     /// Tells such a newcomer why no room is shown.
     pub notice: Option<String>,
 }
 
+impl PrivateStart {
+    /// Without a team, a user who has joined a public room before is taken to mean it.
+    async fn without_team(node: &Client, state: &ProfileState) -> Result<Option<Self>, Problem> {
+        if state.joined.iter().any(RoomName::is_public) {
+            return Ok(None);
+        }
+        let successions = node.successions().await?;
+        let is_earlier = |room: &RoomName| successions.iter().any(|succession| succession.earlier == *room);
+        let mut open_rooms = node.rooms().into_iter().map(|info| info.name);
+        let room = open_rooms.find(|room| RoomKind::of(room) == RoomKind::Private && !is_earlier(room));
+        Ok(room.map(|room| Self { room: Some(room), notice: None }))
+    }
+}
+
 impl SessionOptions {
-    /// Returns `None` if the user has named the rooms, or has no team.
-    pub async fn team_start(&self, node: &Client) -> Result<Option<TeamStart>, Problem> {
+    /// Returns `None` if the chat may begin in a public room.
+    pub async fn private_start(&self, node: &Client) -> Result<Option<PrivateStart>, Problem> {
         if self.rooms_are_given || !node.capabilities().teams {
             return Ok(None);
         }
@@ -53,28 +72,56 @@ impl SessionOptions {
         teams.retain(|team| {
             matches!(team.standing, TeamStanding::Member | TeamStanding::Joining | TeamStanding::Behind)
         });
-        if teams.is_empty() {
-            return Ok(None);
-        }
         let state = node.profile_state().await?;
+        if teams.is_empty() {
+            return PrivateStart::without_team(node, &state).await;
+        }
         for team in &teams {
             // A room that is not open was left, and beginning in it would enter it again.
             let is_in_use = |room: &&RoomName| {
                 node.room_info(room).is_some() && !state.is_closed(room) && !team.archived.contains(room)
             };
             if let Some(room) = team.rooms.iter().find(is_in_use) {
-                return Ok(Some(TeamStart { room: Some(room.clone()), notice: None }));
+                return Ok(Some(PrivateStart { room: Some(room.clone()), notice: None }));
             }
         }
         let awaited = teams.iter().find(|team| team.standing == TeamStanding::Joining);
         let notice =
             awaited.map(|team| format!("you are not in {} yet: its rooms come once a member is online", team.name));
-        Ok(Some(TeamStart { room: None, notice }))
+        Ok(Some(PrivateStart { room: None, notice }))
     }
 
-    /// Returns the rooms in which a person begins: those given, or else the team's and those joined, or else the default ones.
-    pub fn first_rooms(&self, state: &ProfileState, team_start: Option<&TeamStart>) -> Vec<RoomName> {
-        let Some(team_start) = team_start else {
+    /// Says why a script may not mean the readers of its first room, and how it goes on.
+    pub async fn doubt_about_script(&self, node: &Client, room: &RoomName) -> Result<Option<String>, Problem> {
+        if let Some(start) = self.private_start(node).await? {
+            let example = start.room.as_ref().map_or("TEAM/ROOM", RoomName::as_str);
+            return Ok(Some(format!(
+                "this profile has a team or a private room, so name the room: `--room {example}`, or `--room {room}` for \
+                 everybody on this network"
+            )));
+        }
+        // The default room is known to be public, so whoever names it means that.
+        if self.rooms_are_given && room.as_str() == DEFAULT_ROOM {
+            return Ok(None);
+        }
+        let is_person = false;
+        let doubt = target::doubt(node, room, is_person).await?;
+        Ok(doubt.map(|doubt| target::refusal_in_pipe(&doubt, room)))
+    }
+
+    /// Fails if a script's nick would replace the name that a person has chosen.
+    pub async fn check_nick_of_script(&self, node: &Client) -> Result<(), Problem> {
+        let Some(nick) = &self.nick else { return Ok(()) };
+        let chosen = node.profile_state().await?.nick;
+        let Some(chosen) = chosen.filter(|chosen| chosen != nick) else { return Ok(()) };
+        let remedy = "leave it out, or give the script its own identity with `--name PROFILE`";
+        Err(Problem::new("usage", format!("--nick {nick} would rename {chosen}, who uses this profile: {remedy}")))
+    }
+
+    /// Returns the rooms in which a person begins: those given, or else those joined and that of `private_start`, or else the
+    /// default ones.
+    pub fn first_rooms(&self, state: &ProfileState, private_start: Option<&PrivateStart>) -> Vec<RoomName> {
+        let Some(private_start) = private_start else {
             return if self.rooms_are_given || state.joined.is_empty() {
                 self.rooms.clone()
             } else {
@@ -82,7 +129,7 @@ impl SessionOptions {
             };
         };
         let mut rooms = state.joined.clone();
-        rooms.extend(team_start.room.clone().filter(|room| !state.joined.contains(room)));
+        rooms.extend(private_start.room.clone().filter(|room| !state.joined.contains(room)));
         rooms
     }
 

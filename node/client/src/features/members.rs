@@ -37,5 +37,5 @@ pub(crate) async fn has_others(node: &Client, name: &RoomName) -> Result<bool, P
     }
     // Whoever has sent or got an invitation need not have written yet.
     let candidates = node.candidates(name, &[], &[]).await?;
-    Ok(!candidates.is_empty())
+    Ok(!candidates.is_empty() || node.is_by_invitation(name.clone()).await?)
 }

@@ -1,7 +1,7 @@
 //! The list of rooms, the current one, and what is remembered of each.
 
 use distchat_client::base::memory::Memory;
-use distchat_client::execute::session::{SessionOptions, TeamStart};
+use distchat_client::execute::session::{PrivateStart, SessionOptions};
 use distchat_client::model::command::Command;
 use distchat_node::{Key, RoomName, StateChange};
 
@@ -100,12 +100,12 @@ impl App {
     }
 
     /// Lists the first rooms, and returns the one to open before all others. Whatever is typed from now on is meant for it.
-    pub(crate) fn begin(&mut self, options: &SessionOptions, team_start: Option<&TeamStart>) -> Option<RoomName> {
-        let rooms = options.first_rooms(&self.node.state, team_start);
+    pub(crate) fn begin(&mut self, options: &SessionOptions, private_start: Option<&PrivateStart>) -> Option<RoomName> {
+        let rooms = options.first_rooms(&self.node.state, private_start);
         let last_shown = if options.rooms_are_given { None } else { self.remembered.memory().current.as_deref() };
         let last_room = rooms.iter().find(|room| Some(room.as_str()) == last_shown);
-        let current = match team_start {
-            Some(team_start) => last_room.filter(|room| !room.is_public()).or(team_start.room.as_ref()).cloned(),
+        let current = match private_start {
+            Some(private_start) => last_room.filter(|room| !room.is_public()).or(private_start.room.as_ref()).cloned(),
             None => last_room.or(rooms.first()).cloned(),
         };
         for room in &rooms {

@@ -94,9 +94,6 @@ pub(crate) enum Button {
     },
     NewRoomHere,
     GoOnline,
-    GuardRooms {
-        on: bool,
-    },
     AnswerLink {
         allow: bool,
     },
@@ -226,7 +223,6 @@ impl Button {
             Self::Admit { author } => Command::Home(homes::HomeAction::Admit(author.to_string())),
             Self::NewRoomHere => Command::NewRoomHere,
             Self::GoOnline => Command::Offline(false),
-            Self::GuardRooms { on } => Command::Home(homes::HomeAction::Guard(on)),
             Self::AnswerLink { allow } => Command::Device(devices::DeviceAction::Answer(allow)),
             Self::AcceptCopy { device } => Command::Device(devices::DeviceAction::Accept(device)),
 
@@ -286,7 +282,6 @@ impl Button {
             Command::Offline(false) => Self::GoOnline,
             Command::Home(homes::HomeAction::Add { yes: true }) => Self::TrustEverybodyHere,
             Command::Home(homes::HomeAction::Admit(key)) => Self::Admit { author: AuthorId::from_hex(&key)? },
-            Command::Home(homes::HomeAction::Guard(on)) => Self::GuardRooms { on },
             Command::Device(devices::DeviceAction::Answer(allow)) => Self::AnswerLink { allow },
             Command::Device(devices::DeviceAction::Accept(device)) => Self::AcceptCopy { device },
             Command::Private(private::PrivateAction::Accept(invitation)) => Self::Accept { invitation },

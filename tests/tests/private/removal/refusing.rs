@@ -97,3 +97,12 @@ fn key_that_has_failed_verification_gets_no_message() {
     run(ann.launch(), &["send", "dm/bob", "verified"]);
     bob.wait_text("verified");
 }
+
+#[test]
+fn pipe_fails_if_its_removal_lacks_a_yes() {
+    let machine = Machine::loopback();
+    let [ann, _eve] = members(&machine, ["ann", "eve"]);
+    for command in ["/remove eve\n", "/move next\n"] {
+        assert_has(&run_plain(ann.launch(), &["--room", "p/team"], command, 2), "p/team stays as it is");
+    }
+}

@@ -292,9 +292,6 @@ pub(super) async fn find(run: &mut Run, query: Query, newest: usize) -> Result<(
     let hits = found.hits.len();
     let is_complete = found.indexing.is_none();
     run.tell(Report::Found(found)).await;
-    if newest > MAX_FOUND && hits == MAX_FOUND {
-        run.notice(format!("only the newest {MAX_FOUND} are shown: add words to find others")).await;
-    }
     if query.rooms.is_empty() || query.rooms.iter().any(|room| room.is_conversation()) {
         point_to_old_key(run).await;
     }
@@ -304,6 +301,9 @@ pub(super) async fn find(run: &mut Run, query: Query, newest: usize) -> Result<(
         return Err(behind);
     }
     match hits {
+        MAX_FOUND if newest > MAX_FOUND => {
+            Err(Problem::new("usage", format!("only the newest {MAX_FOUND} are shown: add words to find others")))
+        }
         0 if is_complete => Err(Problem::already_told("nothing-found")),
         0 => Err(Problem::new("search", "nothing was found so far; try again later")),
         _ => Ok(()),

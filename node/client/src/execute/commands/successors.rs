@@ -47,11 +47,18 @@ pub(super) async fn remove(run: &mut Run, who: Vec<String>, yes: bool) -> Result
         return run.ask(question).await;
     }
     run.tell_private(roll.reports(|members| PrivateReport::Remaining { room: room.clone(), members })).await;
+    confirm_list(run, &room, Agreed::Removal(roll)).await
+}
+
+/// Asks whether to invite the listed people. In line mode, the user agrees by repeating the command with `yes`.
+async fn confirm_list(run: &mut Run, room: &RoomName, agreed: Agreed) -> Result<(), Problem> {
     if run.policy().takes_answers() {
-        return run.ask(question::successor::invite_listed(&room, Agreed::Removal(roll))).await;
+        return run.ask(question::successor::invite_listed(room, agreed)).await;
     }
-    // In line mode, the user confirms by repeating the command with `yes`.
-    Ok(())
+    if run.policy().is_person() {
+        return Ok(());
+    }
+    Err(Problem::new("held-back", format!("{room} stays as it is until you repeat the command with `yes`")))
 }
 
 pub(super) async fn replace(run: &mut Run, roll: Roll) -> Result<(), Problem> {
@@ -79,11 +86,7 @@ pub(super) async fn move_on(run: &mut Run, moving: Moving) -> Result<(), Problem
         return run.ask(question).await;
     }
     run.tell_private(roll.reports(|members| PrivateReport::Moving { room: room.clone(), members })).await;
-    // A script in a chat confirms by repeating the command with `yes`. A shell asks.
-    if !run.policy().takes_answers() {
-        return Ok(());
-    }
-    run.ask(question::successor::invite_listed(&room, Agreed::Move { label, roll })).await
+    confirm_list(run, &room, Agreed::Move { label, roll }).await
 }
 
 pub(super) async fn move_with(run: &mut Run, label: RoomName, roll: Roll) -> Result<(), Problem> {

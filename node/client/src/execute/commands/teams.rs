@@ -71,6 +71,7 @@ async fn ask_before_renaming(run: &mut Run, action: TeamAction, warning: String)
     }
     let consent = Consent::RequiredInTime { fallback: "nothing is changed" };
     let question = Question::yes_or_no("rename the open room?", consent).without_yes_flag();
+    let question = question.unchanged("nothing was changed: answer y to rename the open room");
     let question = Question { title: "open room", text: warning, ..question };
     run.ask(question.answer("rename the open room", Command::Agreed(Agreed::Team(action.into())))).await
 }

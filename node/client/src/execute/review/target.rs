@@ -29,7 +29,7 @@ pub async fn doubt(node: &Client, room: &RoomName, is_person: bool) -> Result<Op
 }
 
 /// Points to the room or the person with fewer readers that a name may mean.
-pub async fn namesake(node: &Client, room: &RoomName) -> Result<Option<String>, Problem> {
+async fn namesake(node: &Client, room: &RoomName) -> Result<Option<String>, Problem> {
     if !is_new_public_room(node, room).await? {
         return Ok(lookup::clash_warning(node, room).await);
     }
@@ -38,7 +38,7 @@ pub async fn namesake(node: &Client, room: &RoomName) -> Result<Option<String>, 
 }
 
 /// Says how a script goes on whose line mode has met this doubt. Line mode has no `--yes`.
-pub fn refusal_in_pipe(doubt: &str, room: &RoomName) -> String {
+pub(crate) fn refusal_in_pipe(doubt: &str, room: &RoomName) -> String {
     format!("{doubt}; if you do mean {room}, post with `distchat send {room} --lines --yes`")
 }
 

@@ -69,6 +69,11 @@ operations! {
         Ok(self.node.has_left(&room))
     }
 
+    #[operation("is-by-invitation", Read)]
+    fn is_by_invitation(&self, room: RoomName) -> bool {
+        Ok(self.node.is_by_invitation(&room))
+    }
+
     #[operation("usage", Read)]
     fn usage(&self) -> Vec<RoomUsage> {
         Ok(self.node.usage().await?)

@@ -351,7 +351,6 @@ impl Retire {
         latest: Option<LatestRoom>,
         retiring: &Retiring,
     ) -> Result<Result<(), Problem>, Failure> {
-        let old = retiring.old;
         let roll = match members_to_invite(context, room, invited, latest, retiring).await {
             Ok(roll) => roll,
             Err(problem) => return Ok(Err(problem)),
@@ -360,8 +359,7 @@ impl Retire {
             tell(context, roll.reports(|members| PrivateReport::Remaining { room: room.clone(), members })).await?;
             let question = Question::yes_or_no("invite these people to the new room?", Consent::Required);
             if !roll.members.is_empty() && !context.agrees(&question).await? {
-                context.notice(still_readable_warning(room, old)).await?;
-                return Ok(Ok(()));
+                return Ok(Err(Problem::new("held-back", "you have not agreed to a new room")));
             }
         }
         let reports = match roll.replace(&context.client, room.clone()).await {

@@ -14,7 +14,7 @@ use distchat_client::features::files::get::SaveTarget;
 use distchat_client::features::files::{TransferProgress, blocking, no_holder_report};
 use distchat_client::rpc::exit::Failure;
 use distchat_client::rpc::{Problem, Room};
-use distchat_node::{FileState, RoomName, SharedFile, SyncState};
+use distchat_node::{FileState, RoomName, RoomState, SharedFile, SyncState};
 use futures::FutureExt;
 use tokio::sync::Notify;
 
@@ -73,22 +73,31 @@ impl Get {
     async fn get(&self, context: &mut Context, begun: &mut Option<Batch>) -> Result<(), Failure> {
         let output = self.output.clone();
         let save_to = blocking(move || SaveTarget::at(output)).await?;
+        // This is asked first, because the visit opens the room.
+        let is_up_to_date = context.client.attached_to().is_some() && !self.may_be_behind(context);
         let room = context.client.visit_room(&self.target).await?;
         // A report in JSON would end up in the middle of the file.
         let is_quiet = matches!(save_to, SaveTarget::Stdout) && context.args.json;
-        let requested = self.find(context, &room, &save_to).await?;
-        if requested.is_several
-            && let Some(notice) = find::missing_days(&room).await?
-        {
-            context.notice(notice).await?;
-        }
+        let requested = self.find(context, &room, &save_to, is_up_to_date).await?;
+        let missing_days = if requested.is_several { find::missing_days(&room).await? } else { None };
         let is_for_script = !context.has_person() && !may_be_person(context.policy);
         let batch = begun.insert(Batch::new(requested, save_to, self.extract, is_for_script)?);
         batch.never_gives_up = self.timeout.is_some();
         while let Some(file) = batch.next_file() {
             self.save(context, &room, batch, file, is_quiet).await?;
         }
-        Ok(batch.finish()?)
+        batch.finish()?;
+        match missing_days {
+            Some(missing_days) => Err(Failure::unconfirmed(missing_days)),
+            None => Ok(()),
+        }
+    }
+
+    /// Whether the room is closed, or is still fetching messages.
+    fn may_be_behind(&self, context: &Context) -> bool {
+        let Some(info) = context.client.room_info(&self.target) else { return true };
+        let is_fetching = matches!(info.sync, SyncState::Comparing | SyncState::CatchingUp { .. });
+        is_fetching && info.state != RoomState::Paused
     }
 
     async fn save(
@@ -144,14 +153,20 @@ impl Get {
     }
 
     /// Returns the files that the user means. Catches up first, since a newer file may have the same name.
-    async fn find(&self, context: &mut Context, room: &Room, save_to: &SaveTarget) -> Result<RequestedFiles, Failure> {
+    async fn find(
+        &self,
+        context: &mut Context,
+        room: &Room,
+        save_to: &SaveTarget,
+        is_up_to_date: bool,
+    ) -> Result<RequestedFiles, Failure> {
         let are_ids = |wanted: &RequestedFiles| {
             let is_id = |id: &String| wanted.files.iter().any(|status| status.file.key.id.to_string().starts_with(id));
             !self.which.is_empty() && self.which.iter().all(is_id)
         };
-        // A node that was running has caught up already, and an id always means the same file.
+        // An id always means the same file.
         if let Ok(wanted) = self.matching_files(room).await
-            && (context.client.attached_to().is_some() || are_ids(&wanted))
+            && (is_up_to_date || are_ids(&wanted))
         {
             return Ok(wanted);
         }
@@ -179,6 +194,7 @@ impl Get {
         let Err(why) = caught_up else { return Ok(wanted?) };
         let behind = catch_up::behind(why).message;
         match wanted {
+            Ok(_) if self.may_be_behind(context) => Err(Failure::unconfirmed(behind)),
             Ok(wanted) => {
                 context.notice(behind).await?;
                 Ok(wanted)

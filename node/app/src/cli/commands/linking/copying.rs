@@ -58,20 +58,12 @@ async fn copy(node: &Client, rooms: &[RoomName], linger: Duration) -> Result<Vec
     let contacts = node.contacts().await?;
     let is_blocked =
         |room: &RoomName| contacts.iter().any(|contact| contact.room == *room && contact.standing == Standing::Blocked);
-    let try_catch_up = async |room| {
-        if is_blocked(room) {
-            return false;
-        }
-        catch_up::wait(node, room, peer_timeout).await.is_ok()
-    };
-    let caught_up = join_all(rooms.iter().map(try_catch_up)).await;
+    let (mut behind, served): (Vec<_>, Vec<_>) = rooms.iter().partition(|room| is_blocked(room));
+    behind.extend(catch_up_all(node, served, peer_timeout).await);
 
-    let mut missing = Vec::new();
+    let mut missing: Vec<String> = behind.iter().map(|room| format!("any messages of {room}")).collect();
     let mut files = Vec::new();
-    for (room, has_caught_up) in rooms.iter().zip(caught_up) {
-        if !has_caught_up {
-            missing.push(format!("any messages of {room}"));
-        }
+    for room in rooms {
         for file in own_missing_files(node, room).await? {
             files.push((room, file));
         }
@@ -83,6 +75,19 @@ async fn copy(node: &Client, rooms: &[RoomName], linger: Duration) -> Result<Vec
         }
     }
     Ok(missing)
+}
+
+/// Returns the rooms that could not catch up. The old device needs time to enter many rooms, so the wait goes on for as
+/// long as further ones catch up.
+async fn catch_up_all<'a>(node: &Client, mut rooms: Vec<&'a RoomName>, peer_timeout: Duration) -> Vec<&'a RoomName> {
+    loop {
+        let results = join_all(rooms.iter().map(|room| catch_up::wait(node, room, peer_timeout))).await;
+        if !results.iter().any(Result::is_ok) {
+            return rooms;
+        }
+        let failures = rooms.into_iter().zip(results).filter(|(_, result)| result.is_err());
+        rooms = failures.map(|(room, _)| room).collect();
+    }
 }
 
 /// Returns the files that the user has shared in a room, and that this device lacks.

@@ -257,8 +257,8 @@ pub(super) async fn join_rooms(context: &mut Context, guests: Option<RoomName>) 
     let state = context.client.profile_state().await?;
     // A host of guests needs no default room.
     let only_hosts_guests = guests.is_some() && !chat.rooms_are_given && state.joined.is_empty();
-    let team_start = chat.team_start(&context.client).await?;
-    let mut rooms = if only_hosts_guests { Vec::new() } else { chat.first_rooms(&state, team_start.as_ref()) };
+    let private_start = chat.private_start(&context.client).await?;
+    let mut rooms = if only_hosts_guests { Vec::new() } else { chat.first_rooms(&state, private_start.as_ref()) };
     if let Some(room) = guests {
         rooms.insert(0, room);
     }
