@@ -209,7 +209,8 @@ export class Chat {
     if (namesRooms) return lastShown ?? listed[0];
     if (lastShown && lastShown.kind !== "public") return lastShown;
     const ofTeams = listed.filter(({ name }) => teamNameOf(name));
-    return ofTeams.find(({ name }) => name.endsWith("/general")) ?? ofTeams[0] ?? lastShown ?? listed[0];
+    const ofTeam = ofTeams.find(({ name }) => name.endsWith("/general")) ?? ofTeams[0];
+    return ofTeam ?? lastShown ?? listed.find(({ kind }) => kind === "private") ?? listed[0];
   }
 
   /** Returns the lines that a typed command may be about. */

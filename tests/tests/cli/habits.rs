@@ -264,9 +264,8 @@ fn nick_of_a_pipe_renames_no_person() {
     screen::wait_posted(&window, "by hand");
     screen::stop(&mut window);
 
-    let refused = ann.clone().nick("cron").run(b"by a job\n");
-    assert!(refused.code == USAGE && says(&refused, "would rename Ann"), "{refused:?}");
-    assert_eq!(ann.nick("Ann").run(b"under the same name\n").code, Some(0));
+    let piped = ann.nick("cron").run(b"by a job\n");
+    assert!(piped.code == Some(0) && says(&piped, "you still appear as Ann"), "{piped:?}");
     let history = command::run(&machine.chat("ann"), &["history", "general", "--linger", "0"]);
     let nicks: Vec<_> = history.iter().map(|message| &message["nick"]).collect();
     assert_eq!(nicks, ["Ann", "Ann"]);

@@ -190,7 +190,7 @@ fn hidden_files_stay_out_unless_asked_for_and_patterns_exclude() {
     assert_eq!(archived(launch), ["a.log", "src", "src/main.rs"]);
 
     let settings = tree(launch, "settings", &[".env"]);
-    assert_exit(&attempt(launch, &["share", "general", path_text(&settings)]), 2, "all files are hidden");
+    assert_exit(&attempt(launch, &["share", "general", path_text(&settings)]), 2, "no file is left to share");
 }
 
 #[test]

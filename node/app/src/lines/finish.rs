@@ -41,7 +41,7 @@ impl Session {
             }
             StopReason::Signal => Ok(()),
             StopReason::Closed(closed) => closed.into_result(),
-            StopReason::Failed(failure) => Err(failure),
+            StopReason::Failed(message) => Err(Failure::unexpected(message)),
         };
         // Dropping the old outbox gives up the posts that are not yet acknowledged.
         self.outbox = Outbox::new(self.node.clone(), self.outbox.policy());

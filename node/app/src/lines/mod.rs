@@ -103,7 +103,7 @@ enum StopReason {
     /// Nothing can be written any more.
     Closed(OutputClosed),
     /// It makes no sense to continue.
-    Failed(Failure),
+    Failed(String),
 }
 
 /// Waits for the future, or for ever if there is none. Removes it when it is done.
@@ -212,11 +212,6 @@ impl Session {
 
     /// Opens the rooms, chats, and leaves.
     pub(crate) async fn run(mut self) -> Result<(), Failure> {
-        if !self.is_person()
-            && let Err(problem) = self.options.check_nick_of_script(&self.node).await
-        {
-            return self.finish(StopReason::Failed(problem.into())).await;
-        }
         self.begin().await;
         let stop = loop {
             self.leave_if_done();
@@ -257,6 +252,11 @@ impl Session {
                 Err(problem) => self.printer.say(&problem.into()),
             }
             self.avoid_default_room().await;
+        } else {
+            match self.options.keep_persons_name(&self.node).await {
+                Ok(notice) => self.say_if_any(notice.map(Report::Notice)),
+                Err(problem) => self.report_failure(problem),
+            }
         }
         let is_refused = !is_person && self.refuse_doubtful_room().await;
         if let Some(state) = &self.person_state
@@ -453,7 +453,7 @@ impl Session {
             sent = self.printer.stdout.send(), if has_output => return sent.err().map(StopReason::Closed),
             event = self.events.next(), if !has_output && !self.requests.is_full() => match event {
                 Some(first) => self.handle_events(first),
-                None => return Some(StopReason::Failed(Failure::unexpected("distchat has stopped unexpectedly".to_owned()))),
+                None => return Some(StopReason::Failed("distchat has stopped unexpectedly".to_owned())),
             },
             contacts = self.requests.next_contacts() => self.say_released(&contacts),
             Some(finished) = self.outbox.next() => return self.handle_finished(finished),
@@ -633,7 +633,7 @@ impl Session {
         if outcome.quit {
             self.input.quit();
         }
-        outcome.failure.map(Failure::unexpected).map(StopReason::Failed)
+        outcome.failure.map(StopReason::Failed)
     }
 
     /// Tells a person who has no name in a room how they will appear.

@@ -30,6 +30,13 @@ pub async fn set_typing(node: &Client, on: Option<bool>) -> Result<Report, Probl
     Ok(Report::Notice(notice.to_owned()))
 }
 
+/// Says that a script's `--nick` is ignored.
+pub(crate) fn kept_name_notice(name: &str) -> String {
+    format!(
+        "you still appear as {name}; /nick in the chat changes that, and `--name PROFILE` gives a script its own identity"
+    )
+}
+
 /// Posts a name in these rooms. Returns an error report for each room that fails, and goes on with the rest.
 ///
 /// A person's name is also saved, so that every other room gets it before their next post there. A script's is not.

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use distchat_node::{ProfileState, RoomName, TeamStanding};
+use distchat_node::{ProfileState, RoomName, StateChange, TeamStanding};
 
 use crate::base::room_kind::RoomKind;
 use crate::execute::review::target;
@@ -109,13 +109,16 @@ impl SessionOptions {
         Ok(doubt.map(|doubt| target::refusal_in_pipe(&doubt, room)))
     }
 
-    /// Fails if a script's nick would replace the name that a person has chosen.
-    pub async fn check_nick_of_script(&self, node: &Client) -> Result<(), Problem> {
-        let Some(nick) = &self.nick else { return Ok(()) };
-        let chosen = node.profile_state().await?.nick;
-        let Some(chosen) = chosen.filter(|chosen| chosen != nick) else { return Ok(()) };
-        let remedy = "leave it out, or give the script its own identity with `--name PROFILE`";
-        Err(Problem::new("usage", format!("--nick {nick} would rename {chosen}, who uses this profile: {remedy}")))
+    /// Drops a script's nick if it would replace the name of a person who uses the profile. Returns the notice about that.
+    pub async fn keep_persons_name(&mut self, node: &Client) -> Result<Option<String>, Problem> {
+        let Some(nick) = &self.nick else { return Ok(None) };
+        let name = node.profile_state().await?.nick;
+        let Some(name) = name.filter(|name| name != nick) else { return Ok(None) };
+        self.nick = None;
+        let notice = profile::kept_name_notice(&name);
+        // The node may have been started with the nick.
+        node.change_state(StateChange::Nick(name)).await?;
+        Ok(Some(notice))
     }
 
     /// Returns the rooms in which a person begins: those given, or else those joined and that of `private_start`, or else the

@@ -110,8 +110,7 @@ pub(super) async fn nick_for_nameless(run: &mut Run) -> Result<Option<String>, P
     let Some(nick) = run.context.nick.clone() else { return Ok(None) };
     match own_name(&run.node()).await? {
         Some(name) if name != nick => {
-            let advice = "/nick in the chat changes that, and `--name PROFILE` gives a script its own identity";
-            run.notice(format!("you still appear as {name}; {advice}")).await;
+            run.notice(profile::kept_name_notice(&name)).await;
             Ok(None)
         }
         _ => Ok(Some(nick)),

@@ -43,7 +43,7 @@ pub struct RequestedFiles {
     /// Whether the user gave several names, a pattern or `--all`, even if only one file matches.
     pub is_several: bool,
     /// Whether the user gave a pattern or `--all`, which take every version of a name.
-    pub(super) takes_versions: bool,
+    pub takes_versions: bool,
 }
 
 /// The argument of `/get`.

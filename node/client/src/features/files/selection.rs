@@ -94,15 +94,15 @@ impl ShareFilter {
                 "nothing was shared: all of these files are excluded or unreadable",
             ));
         }
-        let has_only_empty_folders = sources.iter().all(|source| source.is_folder && source.files.is_empty());
-        if has_only_empty_folders && !notes.hidden.is_empty() {
-            return Err(Problem::new("usage", "nothing was shared, since all files are hidden: --hidden shares them"));
-        }
         if !self.skips_unreadable && !notes.unreadable.is_empty() {
             let files = join_first(notes.unreadable, MAX_NAMED);
             let why =
                 format!("nothing was shared, since this cannot be read: {files}; --skip-unreadable shares the rest");
             return Err(Problem::new("unreadable", why));
+        }
+        let has_only_empty_folders = sources.iter().all(|source| source.is_folder && source.files.is_empty());
+        if has_only_empty_folders && !notes.hidden.is_empty() {
+            return Err(Problem::new("usage", format!("no file is left to share: {}", notes.notices().join("; "))));
         }
         Ok((sources, notes))
     }

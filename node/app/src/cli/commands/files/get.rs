@@ -79,7 +79,7 @@ impl Get {
         // A report in JSON would end up in the middle of the file.
         let is_quiet = matches!(save_to, SaveTarget::Stdout) && context.args.json;
         let requested = self.find(context, &room, &save_to, is_up_to_date).await?;
-        let missing_days = if requested.is_several { find::missing_days(&room).await? } else { None };
+        let missing_days = if requested.takes_versions { find::missing_days(&room).await? } else { None };
         let is_for_script = !context.has_person() && !may_be_person(context.policy);
         let batch = begun.insert(Batch::new(requested, save_to, self.extract, is_for_script)?);
         batch.never_gives_up = self.timeout.is_some();
