@@ -161,7 +161,7 @@ fn signal_fails_a_pipe_whose_message_is_not_saved() {
     gauge::stop(node.pid());
     pipe.say("on its way");
     // The error shows that the line before it was read.
-    pipe.ask("/no-such-command", "error");
+    pipe.ask("/jion", "error");
     pipe.sigterm();
     let status = pipe.wait_exit(PATIENCE);
     gauge::resume(node.pid());
