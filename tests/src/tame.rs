@@ -4,6 +4,8 @@
 //! clipboard, answer in the user's name. None of that is needed to draw a screen. So one look at everything the program
 //! has written finds such text, whichever way it came.
 
+use regex::bytes::Regex;
+
 use crate::escapes::{Function, scan};
 
 /// How many bytes to show on each side of a forbidden function.
@@ -46,11 +48,18 @@ impl Allowed {
     }
 }
 
+/// Takes out the sequences by which the chat shows a count in the window's title. Any other title stays forbidden.
+fn without_counts(bytes: &[u8]) -> Vec<u8> {
+    let count = Regex::new(r"\x1b\[2[23];2t|\x1b\]2;(\([0-9]+\) distchat)?\x1b\\").expect("the pattern is valid");
+    count.replace_all(bytes, &[][..]).into_owned()
+}
+
 /// Checks everything that a program has written to a terminal.
 ///
 /// # Panics
 /// If it contains a function that neither draws a screen nor is allowed. The message says which one, and where.
 pub fn assert_tame(bytes: &[u8], allowed: &Allowed) {
+    let bytes = &without_counts(bytes);
     let mut forbidden = Vec::new();
     for (function, uses) in scan(bytes) {
         let is_background_question = uses.count == 1 && bytes[uses.first.start..].starts_with(BACKGROUND_QUESTION);

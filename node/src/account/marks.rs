@@ -117,6 +117,9 @@ pub(crate) fn after_renaming(state: &ProfileState, renamed: &[Renamed]) -> Vec<S
         if let Some(up_to) = state.read(from) {
             changes.push(StateChange::Read { room: to.name(), up_to });
         }
+        if let Some(up_to) = state.inbox_position(from) {
+            changes.push(StateChange::Seen { room: to.name(), up_to });
+        }
     }
     for Renamed { from, to, .. } in renamed {
         let level = state.notify_level(from);
@@ -211,6 +214,9 @@ impl Following<'_> {
             (Field::Unread(room), Some(Value::Key(key))) => {
                 StateChange::Unread { room: self.local_name(room)?, from: Some(*key) }
             }
+            (Field::Seen(room), Some(Value::Key(key))) => {
+                StateChange::Seen { room: self.local_name(room)?, up_to: *key }
+            }
             (Field::InboxRead(room), Some(Value::Key(key))) => {
                 StateChange::InboxRead { room: self.local_name(room)?, up_to: *key }
             }
@@ -271,6 +277,8 @@ impl Follower for Following<'_> {
                 values.push((Field::ReadUnfolded(room.clone()), Value::Key(*read)));
             }
             values.extend(marks.read.map(|read| (Field::Read(room.clone()), Value::Key(read))));
+            let seen = marks.seen().filter(|seen| *seen > Key::MIN);
+            values.extend(seen.map(|seen| (Field::Seen(room.clone()), Value::Key(seen))));
             values.extend(marks.inbox_read.map(|read| (Field::InboxRead(room.clone()), Value::Key(read))));
             values.extend(marks.unread_from.map(|from| (Field::Unread(room.clone()), Value::Key(from))));
             let level = LEVELS.into_iter().find(|(level, _)| *level == marks.notify);

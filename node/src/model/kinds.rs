@@ -204,7 +204,8 @@ fn file(key: Key, author: AuthorId, body: &[u8]) -> Option<Body> {
     ))
 }
 
-pub(crate) fn fold_revision(line: &mut Line, Revision { text, deleted, .. }: &Revision) {
+pub(crate) fn fold_revision(line: &mut Line, Revision { key, text, deleted, .. }: &Revision) {
+    line.revision = Some(*key);
     line.edited = !deleted;
     if *deleted {
         line.body = Body::Deleted { action: line.body.is_action() };

@@ -116,6 +116,9 @@ pub struct Line {
     /// If it is such a file's line, the key of that reply. A chat shows only [the reply](Line::with_attachment).
     #[serde(default, skip_serializing_if = "is_default")]
     pub attached_to: Option<Key>,
+    /// The edit or the retraction that holds for it.
+    #[serde(skip)]
+    pub(crate) revision: Option<Key>,
 }
 
 impl PartialEq for Line {
@@ -182,6 +185,7 @@ impl Line {
             among_read: false,
             attachment: None,
             attached_to: None,
+            revision: None,
         }
     }
 

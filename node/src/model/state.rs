@@ -49,6 +49,9 @@ pub struct ProfileState {
 pub(crate) struct RoomMarks {
     /// The furthest key up to which the user has read.
     pub(crate) read: Option<Key>,
+    /// See [`Self::seen`].
+    #[serde(skip_serializing_if = "Option::is_none")]
+    seen: Option<Key>,
     pub(crate) muted: BTreeSet<AuthorId>,
     /// How many messages a conversation had when it was left.
     pub(crate) left_at: u64,
@@ -70,17 +73,24 @@ pub(crate) struct RoomMarks {
 }
 
 impl RoomMarks {
-    /// The key up to which the room counts as read.
-    fn position(&self) -> Option<Key> {
-        let Some(first_unread) = self.unread_from else { return self.read };
+    /// The key up to which the user has seen the room's items in the inbox. Profiles that were stored without it mean `read`.
+    pub(crate) fn seen(&self) -> Option<Key> {
+        self.seen.or(self.read)
+    }
+
+    /// Returns a position, or the place before the line that the user has marked as unread if that is earlier.
+    fn before_mark(&self, position: Option<Key>) -> Option<Key> {
+        let Some(first_unread) = self.unread_from else { return position };
         let before_mark = preceding(first_unread);
-        match self.read {
-            Some(read) => Some(read.min(before_mark)),
+        match position {
+            Some(position) => Some(position.min(before_mark)),
             None => Some(before_mark),
         }
     }
 
     fn read_up_to(&mut self, up_to: Key) {
+        // What has been seen must not move along with `read`.
+        self.seen = self.seen().or(Some(Key::MIN));
         // While the user reads the marked lines again, `unread_from` moves along. It ends when they reach `read`.
         let has_caught_up = self.read.is_none_or(|read| up_to >= read);
         if has_caught_up {
@@ -117,8 +127,9 @@ pub enum StateChange {
         /// How many messages it has: see [`ProfileState::is_hidden`].
         messages: u64,
     },
-    /// The user has read a room. The position only moves forwards. Repeating the position marks the lines as read
-    /// that have arrived since, but sort before it.
+    /// The user has been at this place of a room. The position only moves forwards. Repeating the position marks the lines
+    /// as read that have arrived since, but sort before it. Items of the inbox stay unread until they are
+    /// [seen](crate::Inbox::mark_seen).
     Read {
         /// The room.
         room: RoomName,
@@ -151,6 +162,13 @@ pub enum StateChange {
         room: RoomName,
         /// Which lines.
         level: NotifyLevel,
+    },
+    /// The user has [seen](crate::Inbox::mark_seen) all of a room's items in the inbox up to one. This only moves forwards.
+    Seen {
+        /// The room.
+        room: RoomName,
+        /// That item.
+        up_to: Key,
     },
     /// The user has [marked the inbox as read](crate::Inbox::mark_all_read). This only moves forwards.
     InboxRead {
@@ -211,7 +229,7 @@ impl StateChange {
             Self::Notify { room, .. } | Self::Unread { room, .. } | Self::InboxRead { room, .. } => Some(room),
             Self::Joined(room) | Self::Forgotten(room) | Self::Lifetime { room, .. } => Some(room),
             Self::Left { room, .. } | Self::Read { room, .. } | Self::Muted { room, .. } => Some(room),
-            Self::Closed { room, .. } => Some(room),
+            Self::Closed { room, .. } | Self::Seen { room, .. } => Some(room),
             Self::ThreadRead { room, .. } | Self::ThreadUnread { room, .. } | Self::ThreadLevel { room, .. } => {
                 Some(room)
             }
@@ -254,13 +272,18 @@ impl ProfileState {
     /// The key up to which the user has read a room, or `None` if they have never seen it. A conversation or group message
     /// that they have never seen gives [`Key::MIN`], so that all of it is unread.
     pub fn read(&self, room: &RoomName) -> Option<Key> {
-        let position = self.rooms.get(room).and_then(RoomMarks::position);
-        if position.is_none() && is_direct(room) { Some(Key::MIN) } else { position }
+        self.position(room, |marks| marks.read)
     }
 
-    /// The key up to which a room's items in the inbox are read, either in the room or in the inbox.
+    /// The key up to which a room's items in the inbox are read: seen, or marked as read all at once.
     pub(crate) fn inbox_position(&self, room: &RoomName) -> Option<Key> {
-        self.read(room).max(self.rooms.get(room).and_then(|marks| marks.inbox_read))
+        let marked_as_read = self.rooms.get(room).and_then(|marks| marks.inbox_read);
+        self.position(room, RoomMarks::seen).max(marked_as_read)
+    }
+
+    fn position(&self, room: &RoomName, furthest: fn(&RoomMarks) -> Option<Key>) -> Option<Key> {
+        let position = self.rooms.get(room).and_then(|marks| marks.before_mark(furthest(marks)));
+        if position.is_none() && is_direct(room) { Some(Key::MIN) } else { position }
     }
 
     /// The line from which on the user has marked a room as unread, until they have read it again.
@@ -387,6 +410,9 @@ impl ProfileState {
                 was_joined || has_new_mark
             }
             StateChange::Read { room, up_to } => self.edit_marks(room, |marks| marks.read_up_to(*up_to)),
+            StateChange::Seen { room, up_to } => {
+                self.edit_marks(room, |marks| marks.seen = marks.seen().max(Some(*up_to)))
+            }
             StateChange::InboxRead { room, up_to } => {
                 self.edit_marks(room, |marks| marks.inbox_read = marks.inbox_read.max(Some(*up_to)))
             }
@@ -513,11 +539,13 @@ mod tests {
         let room = RoomName::parse_local("dev").unwrap();
         let before_upgrade = Key::MIN.next();
         let mut stored = StoredState::default();
-        stored.state.apply(&StateChange::Read { room: room.clone(), up_to: before_upgrade });
+        stored.state.rooms.insert(room.clone(), RoomMarks { read: Some(before_upgrade), ..RoomMarks::default() });
         assert_eq!(stored.folded_position(&room), Some(before_upgrade));
 
         stored.read_unfolded.insert(room.clone(), before_upgrade);
         stored.state.apply(&StateChange::Read { room: room.clone(), up_to: before_upgrade.next() });
+        assert_eq!(stored.state.inbox_position(&room), Some(before_upgrade));
+        stored.state.apply(&StateChange::Seen { room: room.clone(), up_to: before_upgrade.next() });
         assert_eq!(stored.folded_position(&room), Some(before_upgrade));
     }
 

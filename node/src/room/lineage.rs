@@ -111,7 +111,7 @@ impl Lineage {
     }
 
     /// The full names of the room itself, and then of its earlier rooms.
-    fn rooms(&self) -> impl Iterator<Item = (&RoomName, Option<&Earlier>)> {
+    pub(super) fn rooms(&self) -> impl Iterator<Item = (&RoomName, Option<&Earlier>)> {
         let earlier = self.earlier.iter().map(|earlier| (earlier.full_name.expose(), Some(earlier)));
         [(self.full_name.expose(), None)].into_iter().chain(earlier)
     }

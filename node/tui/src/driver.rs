@@ -340,6 +340,7 @@ impl Chat {
             return self.screen.show_for_copying(lines);
         }
         self.refresh_status();
+        self.screen.show_count(self.app.waiting_count())?;
         self.screen.draw(|frame| draw::draw(frame, &mut self.app))
     }
 

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use distchat_client::model::reading::{self, CatchUp};
 use distchat_node::{
     Key, Line, Member, MessageId, NotifyLevel, ProfileState, RoomInfo, RoomName, RoomRelay, RoomTopic, StateChange,
     Timestamp, Trace, Unread,
@@ -98,9 +99,12 @@ pub(super) struct RoomView {
     pub(super) targets: Targets,
     /// Whether the user has asked to leave the room.
     pub(super) is_leaving: bool,
-    pub(super) is_silenced: bool,
+    pub(super) notify_level: NotifyLevel,
     pub(super) thread: Option<ThreadView>,
     pub(super) reading_pause: Option<ReadingPause>,
+    pub(super) catch_up: CatchUp,
+    /// Whether the user has entered the room before its first load, after which the view goes to the first unread line.
+    seeks_unread: bool,
     /// The line from which the user has marked the room as unread, as the profile's state last told it.
     unread_from: Option<Key>,
     /// When a reply has last mentioned the user, in milliseconds since 1970.
@@ -138,9 +142,11 @@ impl RoomView {
             selected: None,
             targets: Targets::default(),
             is_leaving: false,
-            is_silenced: false,
+            notify_level: NotifyLevel::default(),
             thread: None,
             reading_pause: None,
+            catch_up: CatchUp::default(),
+            seeks_unread: false,
             unread_from: None,
             thread_mention_ms: None,
         }
@@ -211,7 +217,57 @@ impl RoomView {
         }
     }
 
-    /// Goes to the newest lines, as the user has asked. This ends the pause after a jump, so they count as read.
+    /// Brings the room on the screen: at its first unread line, unless the user has left it at another place than its end.
+    pub(super) fn enter(&mut self) {
+        self.names_stale = true;
+        self.reading_pause = None;
+        self.move_unread_divider();
+        if self.transcript.is_following() {
+            self.catch_up.take_view();
+            self.seeks_unread = true;
+            self.seek_unread();
+        }
+    }
+
+    fn seek_unread(&mut self) {
+        if !self.seeks_unread || !self.transcript.is_loaded() {
+            return;
+        }
+        self.seeks_unread = false;
+        let Some(read) = self.read else { return };
+        let has_unread = !self.transcript.is_last(read);
+        if has_unread && self.transcript.is_following() && reading::opens_at_unread(&self.name, read, self.unread) {
+            self.transcript.jump_to_unread(read.next());
+        }
+    }
+
+    /// Takes note that missed lines are about to arrive. `now` is in milliseconds since 1970.
+    pub(super) fn expect_missed(&mut self, first: Key, now: u64) {
+        // The user has gone past them on purpose.
+        if Some(first) <= self.read {
+            return;
+        }
+        if self.transcript.is_following() {
+            self.catch_up.take_view();
+        }
+        if self.is_done_with_divider() {
+            self.unread_divider = None;
+        }
+        self.put_divider_above(first);
+        self.catch_up.note_missed(first, now);
+    }
+
+    /// Keeps the view at the first unread line during a catch-up. Call it before each frame.
+    pub(super) fn hold_view(&mut self) {
+        let held_place = self.read.and_then(|read| self.catch_up.held_place(read));
+        if let Some(place) = held_place
+            && self.transcript.is_position_loaded()
+        {
+            self.transcript.jump_to_unread(place);
+        }
+    }
+
+    /// Goes to the newest lines, as the user has asked. This ends the pause after a jump, so the reading position follows.
     pub(super) fn go_to_newest(&mut self) {
         self.reading_pause.take_if(|pause| *pause == ReadingPause::Jumped);
         self.active_transcript_mut().follow_newest();
@@ -219,16 +275,20 @@ impl RoomView {
 
     /// Whether looking at the room moves its reading position.
     pub(super) fn is_reading(&self) -> bool {
-        self.reading_pause.is_none() && self.thread.is_none()
+        self.reading_pause.is_none() && self.thread.is_none() && !self.catch_up.is_holding()
     }
 
     pub(super) fn is_marked_unread(&self) -> bool {
         self.reading_pause == Some(ReadingPause::MarkedUnread)
     }
 
+    pub(super) fn is_silenced(&self) -> bool {
+        self.notify_level == NotifyLevel::None
+    }
+
     /// Whether it has unread lines that the user wants to be led to.
     pub(super) fn has_news(&self) -> bool {
-        self.mentions > 0 || (self.unread > 0 && !self.is_silenced)
+        self.mentions > 0 || (self.unread > 0 && !self.is_silenced())
     }
 
     /// Whether the room has been opened. Before that, it cannot be asked for anything.
@@ -340,6 +400,14 @@ impl RoomView {
         self.mentions = 0;
     }
 
+    /// Moves the reading position to the last line of others on the screen, unless it is to stay.
+    pub(super) fn read_screen(&mut self) {
+        if self.is_reading() && self.read.is_some() {
+            let of_others = self.transcript.on_screen().filter(|line| !line.is_by_user());
+            self.read = self.read.max(of_others.last().map(|line| line.key));
+        }
+    }
+
     /// Moves the unread divider to the first unread message, if there is any. A divider that the user has not seen
     /// yet stays where it is.
     pub(super) fn move_unread_divider(&mut self) {
@@ -370,7 +438,7 @@ impl RoomView {
 
     /// Takes from the profile's state how far the room is read, whether it is marked as unread, and whether it is silenced.
     pub(super) fn apply_state(&mut self, state: &ProfileState) {
-        self.is_silenced = state.notify_level(&self.name) == NotifyLevel::None;
+        self.notify_level = state.notify_level(&self.name);
         let read = state.read(&self.name);
         let mark = state.unread_from(&self.name);
         // A mark moves forwards as the user reads, so only one that appears or moves back is new.
@@ -402,6 +470,7 @@ impl RoomView {
         self.transcript.loaded(number, loaded);
         if is_first_load && self.transcript.is_loaded() {
             self.first_look(now);
+            self.seek_unread();
         }
     }
 
@@ -433,7 +502,8 @@ impl RoomView {
                 self.last_written = Some(line.key.time);
             }
             // A script of the same profile may have posted the line, so it must not mark unseen lines as read.
-            if (is_looking || had_read_all) && line.delay.is_none() {
+            let is_at_end = is_looking && self.transcript.is_up_to_date();
+            if (is_at_end || had_read_all) && line.delay.is_none() {
                 self.read = self.read.max(self.reading_end());
                 self.unread_divider.take_if(|divider| *divider < line.key);
             }
@@ -442,14 +512,14 @@ impl RoomView {
         if line.muted {
             return false;
         }
-        if self.was_missed(line) {
+        if self.is_overtaken(line) {
             self.put_divider_above(line.key);
         }
         self.read_or_count(line, is_looking)
     }
 
     /// Whether a line is unread, although newer ones have come before it.
-    fn was_missed(&self, line: &Line) -> bool {
+    fn is_overtaken(&self, line: &Line) -> bool {
         // During a catch-up, the node gives a line no delay for being older than what the user writes meanwhile.
         let lead_ms = self.last_written.map_or(0, |written| written.millis().saturating_sub(line.key.time.millis()));
         let is_overtaken_by_user = Duration::from_millis(lead_ms) >= MIN_SHOWN_DELAY;

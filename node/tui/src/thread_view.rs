@@ -109,12 +109,19 @@ impl ThreadView {
             return None;
         }
         let replies = self.transcript.on_screen().filter(|line| line.key != self.key && !line.future);
-        let newest = replies.map(|line| line.key).max();
-        if newest <= self.read {
+        let shown: Vec<Key> = replies.map(|line| line.key).collect();
+        let newest = shown.last().copied();
+        if newest <= self.read || self.has_skipped(*shown.first()?) {
             return None;
         }
         self.read = newest;
         newest
+    }
+
+    /// Whether an unread reply stands above the screen. One that the user has marked was seen before.
+    fn has_skipped(&self, first_shown: Key) -> bool {
+        let Some(status) = self.status else { return true };
+        status.first_unread.is_some_and(|unread| unread < first_shown && Some(unread) != status.marked)
     }
 
     pub(super) fn is_marked_unread(&self) -> bool {
@@ -127,7 +134,7 @@ impl ThreadView {
         self.read = None;
     }
 
-    /// Goes to where the user's reply will appear. That reads the thread.
+    /// Goes to where the user's reply will appear.
     pub(super) fn user_replies(&mut self) {
         self.is_marked_unread = false;
         self.first_unread = None;

@@ -7,6 +7,7 @@ import { notifyOfLines, notifyOfPush } from "./attention/notifier.js";
 import { GuestPositions, Positions, shownCount } from "./attention/positions.js";
 import { press } from "./buttons.js";
 import { Composer, composerOf } from "./composer/composer.js";
+import { Contexts } from "./composer/contexts.js";
 import { Drafts } from "./composer/drafts.js";
 import { Outbox, Partners } from "./composer/outbox.js";
 import { Target } from "./composer/target.js";
@@ -60,6 +61,7 @@ export class Chat {
   /** @type {Outbox} */
   #outbox;
   drafts;
+  contexts;
   /** @type {Composer} */
   #composer;
   typing;
@@ -80,7 +82,8 @@ export class Chat {
       : new Positions(this.#remembered);
     this.#guestReplies = state.guest ? new GuestReplies(this.#remembered) : null;
     this.drafts = new Drafts(this.#remembered, (room) => this.#mayForget(room));
-    this.#composer = new Composer(byId("composer"), this.drafts, {
+    this.contexts = new Contexts(new Drafts(this.#tab, (room) => this.#mayForget(room)));
+    this.#composer = new Composer(byId("composer"), this, {
       send: (input, target) => this.send(input, { target: target ?? null }),
       target: new Target(state.me, () => this.#candidates()),
       lastOwn: () =>
@@ -115,7 +118,7 @@ export class Chat {
         focusInput();
       });
     byId("mark-read").addEventListener("click", () => {
-      if (this.hasInbox) void attempt(() => call("threads-read", { room: this.room }));
+      if (this.hasInbox) void attempt(() => call("room-read", { room: this.room }));
     });
     byId("to-unread").addEventListener("click", () => {
       this.positions.marked.delete(this.room);
@@ -171,7 +174,7 @@ export class Chat {
   send(input, typedAt) {
     const view = "line" in input && viewFor(this, input.line);
     if (view) return void attempt(view);
-    // The room is read now, and not when the post is confirmed: after a reconnection, that would skip the missed lines.
+    // The view goes to the end now, and not when the post is confirmed: after a reconnection, that would skip the missed lines.
     const isNewLine = "line" in input ? !OTHER_COMMAND.test(input.line) : input.post.do === "reply";
     if (isNewLine && !typedAt.thread && isConnected()) this.#readToEnd();
     this.#outbox.add(this.room, input, typedAt);
@@ -240,10 +243,10 @@ export class Chat {
   }
 
   /**
-   * Shows a room, at the line `key` if one is given.
-   * @type {(room: string, key?: string) => void}
+   * Shows a room, at the line `key` if one is given, and there at `text`.
+   * @type {(room: string, key?: string, text?: string) => void}
    */
-  open(room, key) {
+  open(room, key, text) {
     const isJumpWithinRoom = key && room === this.room;
     if (!isJumpWithinRoom) void this.#noteSeen();
     makeWayFor(room);
@@ -258,9 +261,10 @@ export class Chat {
     this.room = room;
     for (const memory of [this.#tab, this.#remembered]) memory.set("room", room);
     this.#transcript?.close();
-    this.#transcript = position && new Transcript(this.reader(), position, isWatched);
+    const isSyncing = () => typeof this.#info(room)?.sync === "object";
+    this.#transcript = position && new Transcript(this.reader(), position, { isWatched, isSyncing });
     this.#showUnreadReplies();
-    if (key) this.#transcript?.jump(key);
+    if (key) this.#transcript?.jump(key, text);
     if (room) hideNoRoom();
     else showNoRoom(this, previous);
     showTopic("", [], this.reader());
@@ -270,6 +274,7 @@ export class Chat {
     if (!room) this.#showAbout({ topic: null, members: [], hint: null });
     this.#subscribe();
     void this.#composer.refreshQuote().catch(tryLater);
+    this.rescueReplies();
     if (key) return;
     focusInput();
     // A dialog that has led here gives the focus back to its opener.
@@ -278,14 +283,14 @@ export class Chat {
 
   /**
    * Goes to a message. A reply is shown in its thread, from where `back` returns to the list that has led there.
-   * @type {(room: string, key: string, back?: () => unknown) => Promise<void>}
+   * @type {(room: string, key: string, back?: () => unknown, text?: string) => Promise<void>}
    */
-  async jump(room, key, back) {
+  async jump(room, key, back, text) {
     if (!this.#info(room)) await this.command({ do: "join", room });
     const [line] = (await call("refresh", { room, keys: [key] }).catch(tryLater)) ?? [];
     const isInThread = line?.thread && this.#info(room)?.kind !== "direct";
     if (isInThread) await (await import("./lists/thread.js")).showThread(this, room, key, back);
-    else this.open(room, key);
+    else this.open(room, key, text);
   }
 
   /**
@@ -352,6 +357,9 @@ export class Chat {
         break;
       case "lines":
         this.#receiveLines(push);
+        break;
+      case "missed":
+        if (push.room === this.room) void this.#transcript?.expectMissed(push.first);
         break;
       case "about":
         if (push.room === this.room) this.#showAbout(push.about);
@@ -428,6 +436,28 @@ export class Chat {
   #dropCopies() {
     byId("spoken").replaceChildren();
     void this.#composer.refreshQuote().catch(tryLater);
+    this.rescueReplies();
+  }
+
+  /** Moves the drafts of threads that can no longer be opened to the room's input. */
+  rescueReplies() {
+    void this.#rescueReplies(this.room).catch(tryLater);
+  }
+
+  /** @param {string} room */
+  async #rescueReplies(room) {
+    const threads = this.drafts.threadsOf(room);
+    if (!threads.length) return;
+    const roots = await call("refresh", { room, keys: threads });
+    for (const thread of threads) {
+      const root = roots.find(({ key }) => key === thread);
+      const isInReach = composerOf(thread) || (root && (!root.deleted || root.replies));
+      const text = this.drafts.get(room, thread);
+      if (isInReach || !text) continue;
+      this.#composer.giveBack(room, text);
+      this.drafts.keep(room, "", thread);
+      toast(`The message that you were answering is gone. Your reply is now a draft in ${roomLabel(room)}.`);
+    }
   }
 
   /** @param {string} room */

@@ -9,19 +9,25 @@ import { attempt, h, toast } from "./dom.js";
 /** @type {(url: string) => string | undefined} */
 export const linkedKey = (url) => /^https?:\/\/[^/]+\/#message=([0-9a-f]{80})$/.exec(url)?.[1];
 
-/** @param {string} key */
-export async function copyLink(key) {
-  const url = `${location.origin}/#message=${key}`;
+/** @type {(what: "link" | "text", field: HTMLInputElement | HTMLTextAreaElement) => Promise<void>} */
+async function copy(what, field) {
   try {
-    await navigator.clipboard.writeText(url);
-    toast("The link is copied.");
+    await navigator.clipboard.writeText(field.value);
+    toast(`The ${what} is copied.`);
   } catch {
     // Browsers withhold the clipboard on plain HTTP.
-    const field = h("input", { readonly: true, autofocus: true, value: url });
-    openDialog("Link to this message", h("label", {}, "Copy it from here", field));
+    const title = what === "link" ? "Link to this message" : "Text of this message";
+    openDialog(title, h("label", {}, "Copy it from here", field));
     field.select();
   }
 }
+
+/** @param {string} key */
+export const copyLink = (key) =>
+  copy("link", h("input", { readonly: true, autofocus: true, value: `${location.origin}/#message=${key}` }));
+
+/** @param {string} text */
+export const copyText = (text) => copy("text", h("textarea", { readonly: true, autofocus: true, rows: 8 }, text));
 
 /** @type {(chat: Chat, key: string) => Promise<void>} */
 async function goTo(chat, key) {

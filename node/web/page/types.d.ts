@@ -20,6 +20,7 @@ export interface Operations {
   "files-left-behind": { takes: {}; returns: string[] };
   "folded-lines": { takes: { room: string; before?: string | null; after?: string | null }; returns: FoldedLines };
   "guests": { takes: {}; returns: GuestList };
+  "has-secret": { takes: { room?: string | null; text: string }; returns: boolean };
   "hook-add": { takes: { room: string; name: string }; returns: Hook };
   "hook-remove": { takes: { name: string; room?: string | null }; returns: string };
   "hooks": { takes: {}; returns: Hook[] };
@@ -61,6 +62,7 @@ export interface Operations {
   "reply-unread": { takes: { room: string; key: string }; returns: null };
   "restart": { takes: { room: string }; returns: null };
   "review-caption": { takes: { room: string; caption: string }; returns: Notice[] };
+  "room-read": { takes: { room: string }; returns: null };
   "search": { takes: { words: string; current?: string | null; before?: string | null }; returns: Found };
   "search-room": { takes: { room: string; words: string }; returns: Hit[] };
   "search-room-page": { takes: { room: string; words: string; before?: string | null }; returns: Found };
@@ -77,7 +79,6 @@ export interface Operations {
   "thread-level": { takes: { room: string; key: string; level: ThreadLevel }; returns: null };
   "thread-read": { takes: { room: string; key: string; up_to?: string | null; keep_mark?: boolean }; returns: null };
   "thread-status": { takes: { room: string; key: string }; returns: ThreadStatus | null };
-  "threads-read": { takes: { room: string }; returns: null };
   "typing": { takes: { room: string; typing: boolean }; returns: null };
   "undelivered-rooms": { takes: {}; returns: string[] };
 }
@@ -131,10 +132,10 @@ export type Peer = { id: string; nick: string | null; address: string; state: Pe
 export type PeerState = "elsewhere" | "equal" | "current" | "unconfirmed";
 export type PhoneCode = { code: string; url: string; qr: boolean[][]; minutes: number };
 export type PhoneStatus = { url: string | null; is_valid: boolean };
-export type Position = { read: string | null; unread: number; mentions: number; marked?: string | null };
+export type Position = { read: string | null; unread: number; mentions: number; is_history?: boolean; marked?: string | null };
 export type Post = { do: "say"; text: string } | { do: "act"; text: string } | { do: "reply"; to: string; text: string } | { do: "react"; to: string; emoji: string } | { do: "set-topic"; text: string } | { do: "set-nick"; nick: string } | { do: "edit"; to: string; text: string } | { do: "delete"; to: string } | { do: "pin"; to: string; pinned: boolean } | { do: "post-record"; kind: number; body: number[] } | { do: "hide"; to: string; hidden: boolean } | { do: "set-emoji"; to: string; emoji: string; given: boolean };
 export type PrivateTeamRoom = { name: string; typed: string; label: string; group: boolean; left: boolean; members: string[]; former: string[] };
-export type Push = State & { push: "state" } | { push: "lines"; room: string; kind: RoomKind; added: Line[]; changed: Line[] } | { push: "reload"; room: string | null } | { push: "position"; room: string } | { push: "about"; room: string | null; about: About } | { push: "alerts"; alerts: Alert[] } | { push: "counted"; room: string; unread: number; mentions: number } | { push: "left"; room: string } | { push: "notice"; text: string; text_parts: Notice } | { push: "news"; text: string; text_parts: Notice } | { push: "inbox" } | { push: "inbox_items" } | { push: "notification"; room: string; line: Line } | { push: "invited"; key: string; author: string; text: string } | { push: "teams"; news: string | null; news_parts: Notice | null } | { push: "typing"; room: string; authors: string[] } | { push: "named"; room: string; author: string; from: string };
+export type Push = State & { push: "state" } | { push: "lines"; room: string; kind: RoomKind; added: Line[]; changed: Line[] } | { push: "missed"; room: string; first: string } | { push: "reload"; room: string | null } | { push: "position"; room: string } | { push: "about"; room: string | null; about: About } | { push: "alerts"; alerts: Alert[] } | { push: "counted"; room: string; unread: number; mentions: number } | { push: "left"; room: string } | { push: "notice"; text: string; text_parts: Notice } | { push: "news"; text: string; text_parts: Notice } | { push: "inbox" } | { push: "inbox_items" } | { push: "notification"; room: string; line: Line } | { push: "invited"; key: string; author: string; text: string } | { push: "teams"; news: string | null; news_parts: Notice | null } | { push: "typing"; room: string; authors: string[] } | { push: "named"; room: string; author: string; from: string };
 export type Question = { title: string; text: string[]; text_parts: Notice[]; answers: string[]; answer_parts: Notice[]; invitees: string[] };
 export type Quote = { key: string; author: string | null; nick: string | null; text: string | null; bot?: Bot | null };
 export type Reactions = { emoji: string; authors: string[] };

@@ -14,7 +14,7 @@ function isStored(text) {
   }
 }
 
-/** Drafts outlive a reload. An edit, a reply's target, an invitation and whatever is in a dialog do not. */
+/** Drafts outlive a reload. An invitation and whatever is in a dialog do not, and an edit or a reply is not interrupted. */
 function wouldLoseInput() {
   const fields = /** @type {NodeListOf<HTMLInputElement>} */ (
     document.querySelectorAll("#text, #thread-text, input:focus")

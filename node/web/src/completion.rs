@@ -47,6 +47,13 @@ operations! {
         Ok(offered.map(|command| CommandHelp { usage: command.usage, help: command.help }).collect())
     }
 
+    /// Returns whether a text must be kept out of the browser's storage. `room` is unused, as in `commands`.
+    #[operation("has-secret", Read, page = Guests)]
+    fn has_secret(&self, room: Option<RoomName>, text: String) -> bool {
+        let _ = room;
+        Ok(distchat_client::execute::slash::has_secret(&text))
+    }
+
     /// Returns all emoji that have a short name, in the order of an emoji keyboard. `room` is unused, as in `commands`.
     #[operation("emoji", Read, page = Guests)]
     fn emoji(&self, room: Option<RoomName>) -> Vec<EmojiGroup> {

@@ -50,6 +50,11 @@ pub(super) enum Push {
         added: Vec<Line>,
         changed: Vec<Line>,
     },
+    /// Lines that the user has missed are about to arrive.
+    Missed {
+        room: RoomName,
+        first: HexKey,
+    },
     /// The page must load this room again, or all rooms.
     Reload {
         room: Option<RoomName>,
@@ -256,6 +261,9 @@ impl UpdateBatch {
                 for audience in audiences(web, &room) {
                     web.hub.push(audience, &presence::typing(&room, &typing, audience));
                 }
+            }
+            Update::Missed { room, first } => {
+                web.hub.push(Audience::Owner, &Push::Missed { room, first: HexKey(first) });
             }
             Update::Line { room, change: Change::Reload } => {
                 let follows_from_mute = self.muting.remove(&room);

@@ -3,6 +3,7 @@
 use distchat_client::base::markup::{self, SpanStyle};
 use distchat_client::execute::profile;
 use distchat_client::features::hall;
+use distchat_client::model::reading;
 use distchat_client::model::view::inbox::count_unread;
 use distchat_client::rpc::{Client, Problem, operations};
 use distchat_node::{AuthorId, Key, NotifyLevel, RoomName, Standing, StateChange, Trust};
@@ -46,6 +47,9 @@ pub(super) struct Position {
     read: Option<HexKey>,
     unread: u64,
     mentions: u64,
+    /// Whether the room opens at its end, although it has unread lines.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    is_history: bool,
     /// The line from which on the user has marked the room as unread.
     #[serde(skip_serializing_if = "Option::is_none")]
     marked: Option<HexKey>,
@@ -95,9 +99,10 @@ operations! {
         let unread = count_unread(node, room.clone()).await?;
         let state = node.profile_state().await?;
         self.tell_screen(screen::ScreenRequest::Count(room.clone())).await;
-        let read = state.read(&room).map(HexKey);
+        let read = state.read(&room);
+        let is_history = read.is_some_and(|read| !reading::opens_at_unread(&room, read, unread.lines));
         let marked = state.unread_from(&room).map(HexKey);
-        Ok(Position { read, unread: unread.lines, mentions: unread.mentions, marked })
+        Ok(Position { read: read.map(HexKey), unread: unread.lines, mentions: unread.mentions, is_history, marked })
     }
 
     #[operation("mark-unread", Idempotent, page = Owner)]

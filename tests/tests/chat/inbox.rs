@@ -98,7 +98,7 @@ fn wait_inbox_read(ann: &Terminal) {
 }
 
 /// No event says that a message is indexed, but the result of a search does.
-fn search(ann: &Terminal, word: &str) {
+pub(super) fn search(ann: &Terminal, word: &str) {
     loop {
         enter(ann, &format!("/search {word}"));
         let screen =

@@ -1,5 +1,6 @@
 //! The full-screen chat. These tests run the real program on a terminal of its own, and wait for what a user would see.
 
+mod code;
 mod commands;
 mod experiment;
 mod hostile;
@@ -9,6 +10,7 @@ mod leaving;
 mod lists;
 mod long;
 mod memory;
+mod missed;
 mod names;
 mod newcomer;
 mod options;

@@ -120,6 +120,7 @@ fn devices_share_the_level_and_what_is_unread() {
     released.ask(json!({"id": 1, "do": "watch", "updates": true, "alerts": true, "lines": true}));
     change(&desk, json!({"notify": {"room": "general", "level": "none"}}));
     change(&desk, json!({"read": {"room": "general", "up_to": key}}));
+    ask_socket(desk.launch(), "inbox-seen", json!({"room": "general", "keys": [key]}));
     let told = released.until(|line| line["update"]["state"].is_object());
     assert!(told["update"]["state"]["notify"].is_null(), "a released client cannot decode {told}");
     wait_item(&laptop, false, false);
@@ -144,6 +145,7 @@ fn devices_share_the_level_and_what_is_unread() {
     }
     // The laptop has never read in this room itself.
     change(&desk, json!({"read": {"room": "general", "up_to": last}}));
+    change(&desk, json!({"seen": {"room": "general", "up_to": last}}));
     eventually("the room's position has arrived", || items(&laptop).iter().all(|item| item["unread"] == false));
     wait_thread(&laptop, "unread", json!(2));
     ask_socket(desk.launch(), "thread-read", json!({"room": "general", "key": key}));
@@ -165,6 +167,7 @@ fn devices_share_the_level_and_what_is_unread() {
         eventually("the replies are unread", || card(chat)["unread"] == 3);
     }
     change(&desk, json!({"read": {"room": "general", "up_to": newest}}));
+    change(&desk, json!({"seen": {"room": "general", "up_to": newest}}));
     for chat in [&desk, &laptop] {
         eventually("the room is read", || {
             items(chat).iter().any(|item| item["line"]["key"] == newest && item["unread"] == false)

@@ -34,7 +34,9 @@ impl User {
         self.room.import(exported.messages).await.unwrap();
     }
 
+    /// Reads the room up to a line, with all that concerns the user there.
     pub(super) fn read(&self, up_to: Key) {
+        self.node.change_state(StateChange::Seen { room: self.room.name().clone(), up_to }).unwrap();
         self.node.change_state(StateChange::Read { room: self.room.name().clone(), up_to }).unwrap();
     }
 

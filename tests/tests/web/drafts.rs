@@ -3,8 +3,10 @@
 use distchat_tests::{
     Browser, Machine,
     helpers::{
+        command::run,
         page::{DESKTOP, Server},
-        wait::ask_until,
+        private::invitation_to,
+        wait::{ask_until, eventually},
     },
     skip,
 };
@@ -97,4 +99,61 @@ fn search_finds_names_with_spaces_and_guests() {
         guest.press_in("#words", "Enter");
         guest.click_on(".hit");
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn only_an_invitation_is_kept_out_of_the_browser() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    run(&machine.chat("eve"), &["private", "board"]);
+    let invitation = invitation_to(&machine.chat("eve"), "p/board");
+    let server = Server::on_loopback(machine.chat("ann"));
+    let mut ann = Browser::open(&machine, &server.url, DESKTOP);
+    ann.wait_room("general");
+    for text in [
+        "https://docs.google.com/document/d/1_abcdefghijkmnopqrstuvwxyz234567abcdefghijk/edit",
+        "`AbstractAutowireCapableBeanFactory`",
+        "- annabelle\nbartholomew\nchristopher\ndominique\nevangeline",
+    ] {
+        ann.fill("#text", text);
+        ann.wait_detached("#app[data-unsaved]");
+        ann.reload();
+        ann.wait_draft(text);
+    }
+
+    ann.fill("#text", &invitation);
+    eventually("no draft is stored", || !ann.run("common.stored").to_string().contains("annabelle"));
+    assert!(!ann.run("common.stored").to_string().contains(&invitation));
+}
+
+#[test]
+#[ignore = "slow"]
+fn edit_outlives_a_reload_and_a_reply_its_deleted_thread() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let server = Server::on_loopback(machine.chat("ann"));
+    let bob = machine.chat("bob").room("general").start();
+    let mut ann = Browser::open(&machine, &server.url, DESKTOP);
+    ann.say("at nine");
+    ann.wait_line("at nine");
+    ann.act_on("at nine", "Edit");
+    ann.fill("#text", "at ten");
+    ann.reload();
+    ann.wait_draft("at ten");
+    ann.press_in("#text", "Enter");
+    ann.wait_in_line("at ten", "(edited)");
+
+    bob.say("who is in?");
+    ann.wait_line("who is in?");
+    ann.act_on("who is in?", "Reply");
+    ann.fill("#thread-text", "I am");
+    ann.reload();
+    ann.wait_line("who is in?");
+    bob.send("/delete");
+    ann.wait_draft("I am");
 }

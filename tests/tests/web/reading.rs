@@ -1,10 +1,14 @@
 //! What counts as read, and how the page tells of the rest.
 
+use std::ops::Range;
+
 use distchat_tests::{
     Browser, Machine,
     helpers::{
+        command::{offline, run_plain},
         page::{DESKTOP, Server, assert_accessible},
-        wait::ask_until,
+        socket::ask_socket,
+        wait::{ask_until, eventually},
     },
     skip,
 };
@@ -194,4 +198,84 @@ fn row_that_grows_by_itself_moves_nothing() {
     ann.wait_line("line 89 ");
     let moved = ann.run("reading.growRows");
     assert_eq!(moved, json!({"following": false, "reading": false}));
+}
+
+#[test]
+#[ignore = "slow"]
+fn messages_that_arrive_after_the_page_stop_it_and_no_mention_is_read_unseen() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let server = Server::on_loopback(machine.chat("ann"));
+    let mut bob = machine.chat("bob").room("general").start();
+    let mut ann = Browser::open(&machine, &server.url, DESKTOP);
+    ann.say("hello");
+    bob.wait_text("hello");
+    bob.say("hello, too");
+    ann.wait_line("hello, too");
+    let wait_unread = |counts: Range<u64>| {
+        eventually(&format!("{counts:?} are unread"), || {
+            let answer = ask_socket(&machine.chat("ann"), "unread", json!({"room": "general"}));
+            counts.contains(&answer["unread"]["lines"].as_u64().unwrap())
+        });
+    };
+    let mut write_while_away = |ann: &mut Browser, word: &str| {
+        bob.stop();
+        let line = |number| if number % 125 == 0 { format!("@ann {word}\n") } else { format!("{word} {number}\n") };
+        run_plain(&offline(&bob), &["send", "general", "--lines"], &(1..=300).map(line).collect::<String>(), 0);
+        bob.restart();
+        wait_first_unread(ann, &format!("{word} 1"));
+        wait_unread(250..300);
+    };
+
+    write_while_away(&mut ann, "first");
+    ann.wait_containing("#inbox-count", "2");
+    ann.say("good morning");
+    ann.wait_line("good morning");
+    wait_unread(0..1);
+    ann.wait_containing("#inbox-count", "2");
+
+    write_while_away(&mut ann, "second");
+    ann.click("Newest messages ↓");
+    ann.wait_line("second 300");
+    wait_unread(0..1);
+    ann.wait_containing("#inbox-count", "4");
+}
+
+#[test]
+#[ignore = "slow"]
+fn change_is_not_delivered_until_somebody_has_it() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let server = Server::on_loopback(machine.chat("ann"));
+    let mut bob = machine.chat("bob").room("general").start();
+    let mut ann = Browser::open(&machine, &server.url, DESKTOP);
+    ann.say("at nine");
+    ann.wait_in_line("at nine", "✓");
+    bob.stop();
+    ann.say("/edit at ten");
+    ann.wait_in_line("at ten", "○");
+    bob.restart();
+    ann.wait_in_line("at ten", "✓");
+}
+
+#[test]
+#[ignore = "slow"]
+fn search_shows_its_match_in_a_long_message() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let text = format!("{}the needle\n{}", "hay\n".repeat(90), "hay\n".repeat(90));
+    run_plain(&machine.chat("ann"), &["send", "general", "--linger", "0"], &text, 0);
+    run_plain(&machine.chat("ann"), &["search", "needle", "--linger", "0"], "", 0);
+    let server = Server::on_loopback(machine.chat("ann"));
+    let mut ann = Browser::open(&machine, &server.url, DESKTOP);
+    ann.fill("#words", "needle");
+    ann.press_in("#words", "Enter");
+    ann.click_on(".hit");
+    ann.run_with("reading.waitUntilTextIsOnScreen", json!(["the needle"]));
 }

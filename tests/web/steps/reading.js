@@ -90,3 +90,17 @@ export async function foldedHeight() {
     return long.scrollHeight - long.clientHeight;
   });
 }
+
+export async function waitUntilTextIsOnScreen(text) {
+  await page.waitForFunction((text) => {
+    const log = document.getElementById("log");
+    const node = log.querySelector(".text.unfolded")?.firstChild;
+    if (!node) return false;
+    const range = new Range();
+    range.setStart(node, node.data.indexOf(text));
+    range.setEnd(node, node.data.indexOf(text) + text.length);
+    const { top, bottom } = range.getBoundingClientRect();
+    const screen = log.getBoundingClientRect();
+    return top >= screen.top && bottom <= screen.bottom;
+  }, text);
+}

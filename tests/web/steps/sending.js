@@ -1,6 +1,7 @@
 // Steps of `tests/tests/web/transcript/paste.rs` and `sending.rs`.
 
 import { context, line, page } from "../chromium.js";
+import { act } from "./common.js";
 import { paste } from "./react.js";
 
 /** The page works on a paste in the tasks that follow it. */
@@ -54,4 +55,11 @@ export async function isInView(selector) {
 /** Returns how much of each name in a group's entry is seen, in pixels. */
 export async function nameWidths(selector) {
   return page.locator(`${selector} .name`).evaluateAll((names) => names.map((name) => name.clientWidth));
+}
+
+export async function copiedByMenu(text) {
+  await page.context().grantPermissions(["clipboard-read", "clipboard-write"]);
+  await act(page.locator("#log .line", { hasText: text }), "Copy text");
+  await page.getByText("The text is copied.").waitFor();
+  return page.evaluate(() => navigator.clipboard.readText());
 }

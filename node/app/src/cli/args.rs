@@ -167,7 +167,7 @@ pub(crate) struct Args {
     pub(crate) theme: ThemeChoice,
 
     /// How to notify you of new messages; if this is not set, `daemon` and `web` show desktop notifications
-    #[arg(long, value_name = "HOW", default_value = "off")]
+    #[arg(long, value_name = "HOW", default_value = "bell")]
     pub(crate) notify: Notify,
 
     /// Whether a flag, the environment or the file has given `--notify`.

@@ -20,9 +20,9 @@ pub fn of(group: Group) -> impl Iterator<Item = &'static Emoji> {
     group.emojis().filter(|emoji| emoji.shortcode().is_some())
 }
 
-/// Replaces each word that is a short name. A text with a backtick has code in it, and stays as it is.
+/// Replaces each word that is a short name. A text with a backtick or several lines may be code, and stays as it is.
 pub fn expand(text: &str) -> String {
-    if text.contains('`') {
+    if text.contains(['`', '\n']) {
         return text.to_owned();
     }
     let mut expanded = String::with_capacity(text.len());
@@ -49,8 +49,8 @@ mod tests {
 
     #[test]
     fn only_whole_words_are_replaced() {
-        assert_eq!(expand(":+1: done :tada:!\n:nothing:"), "👍 done 🎉!\n:nothing:");
-        for text in ["fd00::a:b:1", "12:100:5", "`a :+1: b`"] {
+        assert_eq!(expand(":+1: done :tada:! :nothing:"), "👍 done 🎉! :nothing:");
+        for text in ["fd00::a:b:1", "12:100:5", "`a :+1: b`", "a\n:100: b"] {
             assert_eq!(expand(text), text);
         }
     }

@@ -4,5 +4,6 @@ pub mod command;
 pub mod counts;
 pub mod policy;
 pub mod question;
+pub mod reading;
 pub mod report;
 pub mod view;

@@ -99,6 +99,8 @@ pub(crate) enum Field {
     ThreadLevel(RoomKey, Key),
     /// The key up to which the room was read before threads were folded.
     ReadUnfolded(RoomKey),
+    /// The key up to which the room's items in the inbox were seen.
+    Seen(RoomKey),
 }
 
 /// The file of the profile that holds a field.
@@ -118,14 +120,14 @@ impl Field {
                 ProfilePart::State
             }
             Self::ThreadRead(..) | Self::ThreadUnread(..) | Self::ThreadLevel(..) => ProfilePart::State,
-            Self::ReadUnfolded(_) => ProfilePart::State,
+            Self::ReadUnfolded(_) | Self::Seen(_) => ProfilePart::State,
             _ => ProfilePart::Account,
         }
     }
 
     /// Whether it changes as the user reads.
     pub(crate) fn is_position(&self) -> bool {
-        matches!(self, Self::Read(_) | Self::ReadUnfolded(_) | Self::ThreadRead(..))
+        matches!(self, Self::Read(_) | Self::ReadUnfolded(_) | Self::Seen(_) | Self::ThreadRead(..))
     }
 
     /// Whether its value never goes back, so that the greater one is the newer one.
@@ -139,6 +141,7 @@ impl Field {
                 | Self::Dismissed(..)
                 | Self::Read(_)
                 | Self::ReadUnfolded(_)
+                | Self::Seen(_)
                 | Self::InboxRead(_)
                 | Self::ThreadRead(..)
                 | Self::LeftAt(_)

@@ -139,6 +139,14 @@ pub enum Update {
         /// Its first line, with the number of [replies](Line::replies).
         root: Box<Line>,
     },
+    /// A catch-up brings unread lines that the user has missed, unlike those that arrive live. Their changes follow. The
+    /// newest lines come first, so this may be repeated with an earlier one.
+    Missed {
+        /// In which room.
+        room: RoomName,
+        /// The first of them.
+        first: Key,
+    },
     /// The [inbox](crate::Inbox) has new items, or items were marked.
     Inbox {
         /// Of which room.
@@ -184,6 +192,7 @@ impl Update {
         !matches!(
             self,
             Self::Line { .. }
+                | Self::Missed { .. }
                 | Self::Thread { .. }
                 | Self::Record { .. }
                 | Self::Revised { .. }

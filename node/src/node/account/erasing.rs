@@ -197,6 +197,7 @@ impl Eraser {
     async fn receive_closed(&self, alias: &RoomName, last_line: Option<Key>) -> Result<(), RoomError> {
         if let Some(up_to) = last_line {
             self.state.change(StateChange::Read { room: alias.clone(), up_to })?;
+            self.state.change(StateChange::Seen { room: alias.clone(), up_to })?;
         }
         self.state.change(StateChange::Closed { room: alias.clone(), closed: true })?;
         self.opener.open(alias).await?;

@@ -146,11 +146,13 @@ impl Group {
         unmarked.filter(|key| self.positions.is_disappearing && self.marks.has_read(*key) && !self.is_marked(*key))
     }
 
-    /// The last of the `seen` keys that has no unread entry before it.
+    /// The last entry that was `seen` now, or read before, and has no unread entry before it.
     pub(super) fn seen_through(&self, seen: &[Key]) -> Option<Key> {
         let mut last = None;
         for entry in self.entries.values() {
-            if seen.contains(&entry.key) {
+            // One that was seen out of order has waited for the entries before it.
+            let has_waited = last.is_some() && entry.mark == Mark::Read && !self.is_marked(entry.key);
+            if seen.contains(&entry.key) || has_waited {
                 last = Some(entry.key);
             } else if self.may_be_unread(entry) {
                 break;

@@ -7,6 +7,9 @@ mod cards;
 mod groups;
 mod notifier;
 mod scan;
+mod seen;
+#[cfg(test)]
+mod tests;
 mod threads;
 
 use std::{
@@ -37,9 +40,9 @@ const MIN_BATCH: usize = 32;
 
 /// The mentions, replies and direct messages of all open rooms: see [`Node::inbox`](crate::Node::inbox). Each room keeps at least its newest 1,000.
 ///
-/// An item is read once the room's [position](crate::StateChange::Read) passes it, on any device. One that arrives
-/// after the position has passed its place stays unread until it is marked. The mark of a single item holds on this
-/// device only.
+/// An item is unread until it is [seen](Self::mark_seen) or marked as read, wherever the room's
+/// [reading position](crate::StateChange::Read) is. The user's other devices learn that once the room's earlier items are
+/// read, too. The mark of a single item as unread holds on this device only.
 #[derive(Clone)]
 pub struct Inbox {
     /// Held while items are chosen and marked, so that each such call sees those before it.
@@ -132,10 +135,9 @@ impl Inbox {
         let room = self.rooms.require(room)?;
         let parts = self.scan_entries(&room).await?;
         let entry = parts.iter().flat_map(|(_, entries)| entries).find(|entry| entry.key == key);
-        let position = self.position(&room);
         Ok(match entry {
-            Some(entry) => entry.is_unread(position),
-            None => position.is_none_or(|position| key > position),
+            Some(entry) => entry.is_unread(self.position(&room)),
+            None => self.state.read().state.read(room.name()).is_none_or(|position| key > position),
         })
     }
 
@@ -151,19 +153,7 @@ impl Inbox {
         if !is_in_inbox {
             return Err(NodeError::NotInInbox.into());
         }
-        Ok(())
-    }
-
-    /// Notes that lines have been on the user's screen. They are read, unless the user has marked them as unread.
-    ///
-    /// # Errors
-    /// If the room is not open, or the history cannot be written.
-    pub async fn mark_seen(&self, room: &RoomName, keys: &[Key]) -> Result<(), RoomError> {
-        let room = self.rooms.require(room)?;
-        let is_seen =
-            |entry: &InboxEntry, is_unread| is_unread && entry.mark != Mark::Unread && keys.contains(&entry.key);
-        self.mark_entries(&room, Mark::Read, is_seen).await?;
-        Box::pin(self.pass_seen_replies(&room, keys)).await
+        Box::pin(self.pass_read_items(&room)).await
     }
 
     /// Marks all items and cards as read, on all devices. The rooms' positions stay.
@@ -172,14 +162,27 @@ impl Inbox {
     /// If the history cannot be written.
     pub async fn mark_all_read(&self) -> Result<(), RoomError> {
         for room in rooms_with_inbox(&self.rooms) {
-            let marked = self.mark_entries(&room, Mark::Read, |_, is_unread| is_unread).await;
-            if let Some(up_to) = empty_if_gone(marked)? {
-                self.state.change_for_user(StateChange::InboxRead { room: room.name().clone(), up_to })?;
-            }
-            let read = Box::pin(self.read_groups(&room)).await;
+            let read = Box::pin(self.read_all_of(&room)).await;
             empty_if_gone(read)?;
         }
         Ok(())
+    }
+
+    /// Like [`Self::mark_all_read`], for one room.
+    ///
+    /// # Errors
+    /// If the room is not open, or the history cannot be written.
+    pub async fn mark_room_read(&self, room: &RoomName) -> Result<(), RoomError> {
+        let room = self.rooms.require(room)?;
+        self.read_all_of(&room).await
+    }
+
+    async fn read_all_of(&self, room: &Room) -> Result<(), RoomError> {
+        let marked = self.mark_entries(room, Mark::Read, |_, is_unread| is_unread).await?;
+        if let Some(up_to) = marked {
+            self.state.change_for_user(StateChange::InboxRead { room: room.name().clone(), up_to })?;
+        }
+        Box::pin(self.read_groups(room)).await
     }
 
     /// Marks the chosen entries, and returns their greatest key. `is_chosen` gets an entry and whether it is unread.

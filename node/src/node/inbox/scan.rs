@@ -419,23 +419,32 @@ impl Scan<'_> {
         let state = &self.scanner.state;
         let room = self.room.name();
         let stored = state.read();
-        let position = stored.state.inbox_position(room);
+        let room_position = stored.state.read(room);
+        let position = if line.concern.is_some() { stored.state.inbox_position(room) } else { room_position };
         let read_ms = stored.read_ms.get(room).copied();
         let thread_position = line.thread.and_then(|root| stored.state.thread_marks(room, root).read);
         drop(stored);
-        if position.is_none() && !is_history && line.concern.is_some() {
-            // A room without a reading position gets one at its end when it is first shown. This line must stay unread.
+        if room_position.is_none() && !is_history && line.concern.is_some() {
+            // A room without a reading position gets one at its end when it is first shown. It is to open at this line.
             state.change(StateChange::Read { room: room.clone(), up_to: preceding(key) })?;
         }
         // A late line from an earlier run is no longer news if the user has read the room since.
         let is_recent = arrived_ms >= self.scanner.started_ms || read_ms.is_none_or(|read_ms| arrived_ms > read_ms);
         let is_out_of_order = line.delay.is_some() || is_edited;
-        let is_late = !is_history && ((is_recent && is_out_of_order) || state.was_passed(room, key, arrived_ms));
+        let is_late = !is_history && ((is_recent && is_out_of_order) || state.was_passed(room, key));
         let is_after_position = position.max(thread_position).is_none_or(|position| key > position);
         // The reading position has passed the line's place before the line was there.
         let is_missed = is_late && !is_after_position;
         let at_ms = if is_late { arrived_ms } else { arrived_ms.min(key.time.millis()) };
-        let mark = if is_missed { Mark::Missed } else { Mark::None };
+        // Nobody has to see each mention from before they came.
+        let is_passed_history = is_history && room_position.is_none_or(|position| key <= position);
+        let mark = if is_missed {
+            Mark::Missed
+        } else if is_passed_history {
+            Mark::Read
+        } else {
+            Mark::None
+        };
         let is_news = !is_history && (is_missed || is_after_position);
         Ok((InboxEntry { key, at_ms, mark }, is_news))
     }

@@ -78,8 +78,8 @@ pub(super) fn apply_and_report(
 /// Changes the state, and tells front ends.
 pub(super) struct UserState {
     saved: Saved<StoredState>,
-    /// The newest advances of reading positions on this device. A catch-up brings the newest lines first. If the user
-    /// reads those, the position passes older lines that have yet to arrive, and the inbox must not take them for read.
+    /// The newest advances of the inbox's positions on this device. A catch-up brings the newest lines first. If the user
+    /// sees those, the position passes older lines that have yet to arrive, and the inbox must not take them for read.
     advances: Mutex<VecDeque<PositionAdvance>>,
     events: Arc<EventHub>,
     stop: CancellationToken,
@@ -95,7 +95,6 @@ enum Replies {
 struct PositionAdvance {
     room: RoomName,
     passed: RangeInclusive<Key>,
-    at_ms: u64,
 }
 
 impl UserState {
@@ -109,17 +108,22 @@ impl UserState {
     }
 
     pub(super) fn change(&self, change: StateChange) -> Result<(), StateError> {
-        let is_position = matches!(change, StateChange::Read { .. } | StateChange::ThreadRead { .. });
+        let is_position =
+            matches!(change, StateChange::Read { .. } | StateChange::Seen { .. } | StateChange::ThreadRead { .. });
         let delay = if is_position { READ_DELAY } else { Duration::ZERO };
         let mut result = Ok(false);
         self.saved.edit_within(delay, |stored| {
             let mut moved_from = None;
-            if let StateChange::Read { room, up_to } = &change {
-                let from = stored.state.read(room).unwrap_or(*up_to);
-                if from < *up_to {
+            match &change {
+                StateChange::Read { room, up_to } => {
+                    let from = stored.state.read(room).unwrap_or(*up_to);
+                    moved_from = Some((room.clone(), from));
+                }
+                StateChange::Seen { room, up_to } => {
+                    let from = stored.state.inbox_position(room).unwrap_or(Key::MIN);
                     self.note_advance(room, from.next()..=*up_to);
                 }
-                moved_from = Some((room.clone(), from));
+                _ => {}
             }
             result = apply_and_report(stored, change, &self.events);
             if result.is_ok()
@@ -170,15 +174,12 @@ impl UserState {
     fn note_advance(&self, room: &RoomName, passed: RangeInclusive<Key>) {
         let mut advances = self.advances();
         advances.truncate(MAX_REMEMBERED_ADVANCES - 1);
-        advances.push_front(PositionAdvance { room: room.clone(), passed, at_ms: now_ms() });
+        advances.push_front(PositionAdvance { room: room.clone(), passed });
     }
 
-    /// Whether a room's reading position has moved past `key` before `before_ms`. Only this device's recent advances are
-    /// known.
-    pub(super) fn was_passed(&self, room: &RoomName, key: Key, before_ms: u64) -> bool {
-        self.advances()
-            .iter()
-            .any(|advance| advance.room == *room && advance.passed.contains(&key) && advance.at_ms < before_ms)
+    /// Whether this device has recently moved a room's position in the inbox past `key`.
+    pub(super) fn was_passed(&self, room: &RoomName, key: Key) -> bool {
+        self.advances().iter().any(|advance| advance.room == *room && advance.passed.contains(&key))
     }
 
     // The list is consistent at any time, so a poisoned lock can be used.

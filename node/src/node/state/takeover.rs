@@ -68,6 +68,7 @@ fn changes(room: &RoomName, before: ReleasedRoom, current: &ReleasedRoom) -> Vec
     let mut changes = Vec::new();
     if let Some(up_to) = current.read {
         changes.push(StateChange::Read { room: room.clone(), up_to });
+        changes.push(StateChange::Seen { room: room.clone(), up_to });
     }
     let muted_before = before.muted.unwrap_or_default();
     let muted_now = current.muted.clone().unwrap_or_default();

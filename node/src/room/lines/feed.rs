@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use distchat_crdt::{Key, Message, RoomName, kind};
 
-use super::{Detail, late::LateLines, reader::LineReader, team::RosterView, unlisted, view::View};
+use super::{Detail, late::LateLines, missed, reader::LineReader, team::RosterView, unlisted, view::View};
 use crate::{
     model::{
         event::{Event, Reaction, RoomTopic},
@@ -44,6 +44,7 @@ struct NewMessages {
 #[derive(Default)]
 struct CommitReport {
     new: NewMessages,
+    first_missed: Option<Key>,
     revisions: Vec<Revision>,
     /// The older lines that have changed.
     changes: Vec<Change>,
@@ -101,6 +102,7 @@ impl Feed {
         // Only those who follow lines need quotes, reactions, and the changes of older lines.
         if shared.events.has_subscribers() {
             let forest = reader.complete(&self.view, &mut report.new.lines, &possible_targets, Detail::Full).await?;
+            report.first_missed = Box::pin(missed::first(reader, commit, &report.new.lines)).await?;
             let mut changed = targets(&messages, |role| role.has_target() && !role.is_line());
             add_replies(reader, &revised, &mut changed).await?;
             // A file in a thread may arrive after its reply.
@@ -302,6 +304,9 @@ impl CommitReport {
     fn emit(self, reader: &LineReader<'_>) {
         let events = &reader.shared.events;
         let room = &reader.slot.name;
+        if let Some(first) = self.first_missed {
+            events.emit(Update::Missed { room: room.clone(), first });
+        }
         let mut others = self.new.others.into_iter().peekable();
         for (position, line) in self.new.lines.into_iter().enumerate() {
             while let Some((_, update)) = others.next_if(|(lines_before, _)| *lines_before == position) {

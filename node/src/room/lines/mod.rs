@@ -11,6 +11,7 @@ pub(super) mod feed;
 mod folds;
 pub(super) mod hidden;
 pub(super) mod late;
+mod missed;
 pub(super) mod reader;
 pub(super) mod span;
 pub(super) mod team;
@@ -124,7 +125,9 @@ impl Room {
         if !matches!(page, Page::These(_)) {
             return Ok(lines);
         }
-        let own: Vec<Key> = lines.iter().filter(|line| line.own).map(|line| line.key).collect();
+        // Whoever lacks the last change of a line does not have it as it is shown.
+        let latest_message = |line: &Line| line.revision.unwrap_or(line.key);
+        let own: Vec<Key> = lines.iter().filter(|line| line.own).map(latest_message).collect();
         if own.is_empty() {
             return Ok(lines);
         }
@@ -134,7 +137,9 @@ impl Room {
         carried.extend(self.deposited(&own).await?);
         for (line, receipt) in lines.iter_mut().filter(|line| line.own).zip(receipts) {
             line.delivery = Some(match receipt {
-                Some(Receipt { on, .. }) if on.is_empty() && carried.contains(&line.key) => Delivery::Carried,
+                Some(Receipt { on, .. }) if on.is_empty() && carried.contains(&latest_message(line)) => {
+                    Delivery::Carried
+                }
                 // It was posted before the node started, and any receipts from then are forgotten.
                 Some(Receipt { on, said_before: true, .. }) if on.is_empty() => Delivery::Unknown,
                 Some(Receipt { on, of, .. }) => Delivery::Stored { on: on.len(), of },

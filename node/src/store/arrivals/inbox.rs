@@ -24,7 +24,7 @@ pub(crate) const MAX_PENDING: usize = 128;
 /// Whether an entry is read. The column `mark` has these numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Mark {
-    /// The room's reading position decides.
+    /// The room's position in the inbox decides.
     None = 0,
     /// The line arrived when the user had already read past its place. It is unread until it has been on a screen.
     Missed = 1,
@@ -44,7 +44,7 @@ pub(crate) struct InboxEntry {
 }
 
 impl InboxEntry {
-    /// `position` is the room's reading position. Without one, an unmarked entry counts as read.
+    /// `position` is the room's position in the inbox. Without one, an unmarked entry counts as read.
     pub(crate) fn is_unread(&self, position: Option<Key>) -> bool {
         match self.mark {
             Mark::None => position.is_some_and(|read| self.key > read),

@@ -212,7 +212,7 @@ fn divide_screen(screen: Rect, input_rows: usize, app: &App) -> Panes {
 
 fn rooms_width(app: &App, rows: usize, screen_width: u16) -> u16 {
     let name_width = |room: &RoomView| {
-        let silenced = if room.is_silenced { SILENCED_MARK_WIDTH } else { 0 };
+        let silenced = if room.is_silenced() { SILENCED_MARK_WIDTH } else { 0 };
         let marks = silenced + columns(status::draft_mark(room));
         columns(&visible(app.node.teams.shown(&room.name))) + columns(room_labels::lock(app, &room.name)) + marks
     };
@@ -441,7 +441,7 @@ fn draw_rooms(buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(Rec
 fn room_name_style(room: &RoomView, theme: &Theme) -> Style {
     if room.mentions > 0 {
         theme.mention
-    } else if room.is_silenced {
+    } else if room.is_silenced() {
         theme.dim
     } else if room.unread > 0 {
         theme.strong
@@ -453,7 +453,7 @@ fn room_name_style(room: &RoomView, theme: &Theme) -> Style {
 fn unread_count_style(room: &RoomView, theme: &Theme) -> Style {
     if room.mentions > 0 {
         theme.mention
-    } else if room.is_silenced {
+    } else if room.is_silenced() {
         theme.dim
     } else {
         theme.unread

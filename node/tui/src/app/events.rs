@@ -8,7 +8,7 @@ use distchat_client::features::private::report::PrivateReport;
 use distchat_client::features::team::report::news;
 use distchat_client::model::question::Question;
 use distchat_client::model::report::{self, Report};
-use distchat_node::{AuthorId, Change, Concern, Event, Line, RoomName, RoomState, TeamEventKind, Trace, Update};
+use distchat_node::{AuthorId, Change, Concern, Event, Key, Line, RoomName, RoomState, TeamEventKind, Trace, Update};
 
 use super::alerts::NOTIFICATION_CHARS;
 use super::{App, IoRequest};
@@ -29,6 +29,7 @@ impl App {
         }
         let report = match update {
             Update::Notification { room, line } => return self.notify_unless_seen(&room, line),
+            Update::Missed { room, first } => return self.expect_missed(&room, first),
             Update::Transfer { room, .. } => return self.files_changed(&room),
             Update::State(change) => return self.state_changed(&change),
             Update::Line { room, change } => return self.lines_changed(&room, change),
@@ -48,6 +49,12 @@ impl App {
             Some(report) if self.is_shown_in_transcript(&report) => {}
             Some(Report::Private(private)) => self.private_news(&private),
             _ => {}
+        }
+    }
+
+    fn expect_missed(&mut self, name: &RoomName, first: Key) {
+        if let Some(room) = self.rooms.named_mut(name) {
+            room.expect_missed(first, self.now);
         }
     }
 
@@ -250,7 +257,7 @@ impl App {
         let is_new_mention = room.add_line(&message, is_on_screen);
         // A node with an inbox decides itself which lines notify.
         let chat_decides = !self.node.capabilities.inbox;
-        if chat_decides && is_new_mention && !is_on_screen && !room.is_silenced {
+        if chat_decides && is_new_mention && !is_on_screen && !room.is_silenced() {
             self.notify_of(name, message);
         }
     }

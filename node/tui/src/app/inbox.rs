@@ -12,7 +12,9 @@ use distchat_client::model::command::Command;
 use distchat_client::model::question::Question;
 use distchat_client::output::text::inbox as words;
 use distchat_client::rpc::Problem;
-use distchat_node::{Change, Concern, Event, InboxCard, Invitation, Key, Line, RoomName, StateChange, Update};
+use distchat_node::{
+    Change, Concern, Event, InboxCard, Invitation, Key, Line, NotifyLevel, RoomName, StateChange, Update,
+};
 
 use super::list::{Choice, Destination, Item};
 use super::popup::Popup;
@@ -134,18 +136,25 @@ impl InboxView {
             Update::Line { change: Change::Changed(line), .. } => cards.any(|card| {
                 [card.line.key, card.shown_line().key].contains(&line.key) || card.thread == Some(line.key)
             }),
-            Update::State(StateChange::Read { room, .. }) => cards.any(|card| card.unread > 0 && card.room == *room),
+            Update::State(StateChange::Read { room, .. } | StateChange::Seen { room, .. }) => {
+                cards.any(|card| card.unread > 0 && card.room == *room)
+            }
             Update::Line { .. } | Update::State(_) | Update::Event(Event::Room { .. }) => true,
             Update::Inbox { .. } | Update::Invited(_) | Update::Request(_) | Update::Replaced { .. } => true,
             _ => false,
         };
     }
 
-    /// Returns the text for the status bar, if anything waits. A contact request counts only if none of its messages does.
-    pub(super) fn button_label(&self) -> Option<String> {
+    /// Counts what waits for the user. A contact request counts only if none of its messages does.
+    fn count(&self) -> usize {
         let unread = || self.cards().iter().filter(|card| card.unread > 0);
         let requests = self.content.requests.iter().filter(|request| unread().all(|card| card.room != request.room));
-        match self.content.messages.unread + requests.count() + self.content.invitations.len() {
+        self.content.messages.unread + requests.count() + self.content.invitations.len()
+    }
+
+    /// Returns the text for the status bar, if anything waits.
+    pub(super) fn button_label(&self) -> Option<String> {
+        match self.count() {
             0 => None,
             PAGE_SIZE.. => Some(format!(" inbox {}+ ", PAGE_SIZE - 1)),
             count => Some(format!(" inbox {count} ")),
@@ -182,6 +191,13 @@ fn invitation_item(invitation: &Invitation) -> Item {
 }
 
 impl App {
+    /// Counts what is in the inbox, and the other unread lines of the rooms in which all lines notify.
+    pub(crate) fn waiting_count(&self) -> usize {
+        let notifying = self.rooms.iter().filter(|room| room.notify_level == NotifyLevel::All);
+        let ordinary: u64 = notifying.map(|room| room.unread.saturating_sub(room.mentions)).sum();
+        self.inbox.count().saturating_add(usize::try_from(ordinary).unwrap_or(usize::MAX))
+    }
+
     pub(super) fn open_inbox(&mut self) {
         self.inbox.reload.is_stale = true;
         match self.inbox.problem.clone() {
@@ -281,6 +297,9 @@ impl App {
             return;
         }
         self.report_thread_read();
+        if let Some(room) = self.room_mut() {
+            room.read_screen();
+        }
         let Some(room) = self.room() else { return };
         let is_thread_marked = room.thread.as_ref().is_some_and(|thread| thread.is_marked_unread());
         if room.is_marked_unread() || is_thread_marked {

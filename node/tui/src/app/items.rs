@@ -111,7 +111,9 @@ impl App {
         let whole = line.display_text().replace(['\n', '\t'], " ");
         let text = excerpt(&whole, words);
         let text = highlighted(&text, search::matches(words, &text), Style::new(), &self.theme);
-        Item { head, text, choice: Choice::Jump(Destination::of(room, line)) }
+        let first_match = search::matches(words, &whole).into_iter().next();
+        let matched = first_match.and_then(|range| whole.get(range)).map(str::to_owned);
+        Item { head, text, choice: Choice::Jump(Destination { matched, ..Destination::of(room, line) }) }
     }
 
     fn line_items(&self, room: &RoomName, page: &Page, lines: &[Line]) -> (String, Vec<Item>) {
@@ -131,7 +133,7 @@ impl App {
         let FileReport::List { room, files, .. } = report else { return Vec::new() };
         let (rows, _) = report.text(&self.clock);
         let rows = rows.into_iter().zip(files);
-        let destination = |key| Destination { room: room.clone(), key, is_reply: false };
+        let destination = |key| Destination { room: room.clone(), key, is_reply: false, matched: None };
         rows.map(|(row, status)| Item::plain(row, Choice::Jump(destination(status.file.key)))).collect()
     }
 

@@ -25,6 +25,11 @@ const WHEEL_ROWS: isize = 3;
 /// The user is told how long a paste of more lines than this is, since the input shows only its end.
 const SHORT_PASTE_LINES: usize = 3;
 
+fn visible_with_tabs(line: &str) -> String {
+    let between_tabs: Vec<_> = line.split('\t').map(visible).collect();
+    between_tabs.join("\t")
+}
+
 impl App {
     /// Handles a key.
     pub(crate) fn key(&mut self, key: KeyEvent) {
@@ -104,6 +109,7 @@ impl App {
     /// Lets `to` change what the current room shows, and marks the room as read if the user is then at its newest message.
     pub(super) fn move_reader(&mut self, to: impl FnOnce(&mut RoomView)) {
         if let Some(room) = self.room_mut() {
+            room.catch_up.release_view();
             to(room);
         }
         self.read_shown();
@@ -140,7 +146,7 @@ impl App {
         let width = self.mouse_map.width;
         let height = self.mouse_map.height;
         draw::with_look(self, width, |transcript, look| page::scroll(transcript, look, step, height));
-        self.read_shown();
+        self.move_reader(|_| {});
     }
 
     /// Moves the selection by one message. Without a selection on the screen, it begins at an edge of the screen.
@@ -167,25 +173,32 @@ impl App {
     pub(super) fn go_to_late(&mut self) {
         let Some(room) = self.room_mut() else { return };
         room.close_thread();
+        room.catch_up.release_view();
         match room.transcript.jump_to_late() {
             Some(key) => room.selected = Some(key),
             None => self.notice("there are no late messages that you have not seen"),
         }
     }
 
-    /// Shows the messages on the screen without the layout, so that they can be copied.
+    /// Shows the selected message, or else those on the screen, without the layout, so that they can be copied.
     fn show_for_copying(&mut self) {
         let Some(room) = self.room() else { return };
         let Some(on_screen) = room.active_transcript().visible_range() else { return };
+        let range = match room.selected {
+            Some(selected) => selected..=selected,
+            None => on_screen.first..=on_screen.last,
+        };
         let mut lines = Vec::new();
-        for (key, message) in room.active_transcript().entries().range(on_screen.first..=on_screen.last) {
-            let mut rows: Vec<String> = message.display_text().lines().map(|line| visible(line).into_owned()).collect();
-            if let Some(first) = rows.first_mut() {
-                let time = self.clock.time(key.time.millis());
-                let name = with_bot(message, visible_start(&message.nick, NICK_CHARS));
-                first.insert_str(0, &format!("{time} {name}: "));
+        for (key, message) in room.active_transcript().entries().range(range) {
+            let time = self.clock.time(key.time.millis());
+            let name = with_bot(message, visible_start(&message.nick, NICK_CHARS));
+            let rows: Vec<String> = message.display_text().lines().map(visible_with_tabs).collect();
+            if let [only] = rows.as_slice() {
+                lines.push(format!("{time} {name}: {only}"));
+            } else {
+                lines.push(format!("{time} {name}:"));
+                lines.extend(rows);
             }
-            lines.extend(rows);
         }
         self.effects.push(Effect::ShowForCopying(lines));
     }

@@ -47,11 +47,13 @@ pub(super) struct Destination {
     pub(super) room: RoomName,
     pub(super) key: Key,
     pub(super) is_reply: bool,
+    /// The part of its text that a search has found.
+    pub(super) matched: Option<String>,
 }
 
 impl Destination {
     pub(super) fn of(room: &RoomName, line: &Line) -> Self {
-        Self { room: room.clone(), key: line.key, is_reply: line.quote.is_some() }
+        Self { room: room.clone(), key: line.key, is_reply: line.quote.is_some(), matched: None }
     }
 }
 

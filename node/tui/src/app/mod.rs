@@ -272,6 +272,10 @@ impl App {
             if is_current && room.peer_count() != info.peers {
                 self.effects.push(Effect::Request(IoRequest::Members(room.name.clone())));
             }
+            room.catch_up.note_sync(info.sync, now);
+            if is_current {
+                room.hold_view();
+            }
             room.info = Some(info);
             for message in room.take_due() {
                 // No update tells the view that a message dated in the future has become due.

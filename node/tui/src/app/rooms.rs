@@ -156,9 +156,7 @@ impl App {
             self.request(IoRequest::Members(name.clone()));
         }
         if let Some(room) = self.room_mut() {
-            room.names_stale = true;
-            room.reading_pause = None;
-            room.move_unread_divider();
+            room.enter();
             let draft = std::mem::take(&mut room.draft);
             if self.input.editor.is_empty() {
                 self.input.editor.insert(&draft);
@@ -198,7 +196,8 @@ impl App {
             room.selected = Some(to.key);
             room.reading_pause.get_or_insert(ReadingPause::Jumped);
             room.move_unread_divider();
-            room.active_transcript_mut().jump(to.key);
+            room.catch_up.release_view();
+            room.active_transcript_mut().jump_to_text(to.key, to.matched.clone());
         }
     }
 
@@ -254,6 +253,7 @@ impl App {
         }
         let Some(room) = self.room_mut() else { return };
         room.close_thread();
+        room.catch_up.release_view();
         room.move_unread_divider();
         match room.unread_divider.filter(|divider| !room.transcript.is_last(*divider)) {
             Some(divider) => room.transcript.jump(divider),

@@ -50,7 +50,7 @@ pub(super) fn line(app: &App, narrow: bool, with_audience: bool) -> Line<'static
                 say(format!("{label} {}", news(other)), style);
             }
         }
-        if room.is_silenced {
+        if room.is_silenced() {
             say("silenced".to_owned(), plain);
         }
         if app.node.is_offline {
@@ -250,7 +250,7 @@ pub(super) fn news(room: &RoomView) -> String {
 
 /// Returns what follows a room's name in a list.
 pub(super) fn marks(room: &RoomView) -> String {
-    let silenced = if room.is_silenced { " ⊘" } else { "" };
+    let silenced = if room.is_silenced() { " ⊘" } else { "" };
     let unread = if room.unread > 0 { format!(" {}", news(room)) } else { String::new() };
     format!("{silenced}{unread}{}", draft_mark(room))
 }

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 use std::io::Write;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -31,12 +31,17 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 /// OSC 11, which asks for the colour of the background.
 const BACKGROUND_QUERY: &[u8] = b"\x1b]11;?\x1b\\";
 const BELL: &[u8] = b"\x07";
+const SAVE_TITLE: &[u8] = b"\x1b[22;2t";
+/// This first empties the title, for a terminal that cannot save one.
+const RESTORE_TITLE: &[u8] = b"\x1b]2;\x1b\\\x1b[23;2t";
 /// These save and set, and restore, xterm's mode 1036. Without it, Alt-A types `á`.
 const XTERM_ALT_ON: &[u8] = b"\x1b[?1036s\x1b[?1036h";
 const XTERM_ALT_BACK: &[u8] = b"\x1b[?1036r";
 
 /// Whether the terminal has to be restored.
 static TAKEN: AtomicBool = AtomicBool::new(false);
+/// The count in the window's title. With 0, the title is the one from before the chat.
+static TITLE_COUNT: AtomicUsize = AtomicUsize::new(0);
 /// Whether a frame is being written. Any other write to the terminal may then block for ever.
 static WRITING: AtomicBool = AtomicBool::new(false);
 
@@ -180,6 +185,21 @@ impl Screen {
         self.bytes.write_all(BELL)
     }
 
+    /// Shows in the window's title, with the next frame, how many messages wait. The title names nobody.
+    pub(crate) fn show_count(&mut self, count: usize) -> std::io::Result<()> {
+        let shown = TITLE_COUNT.swap(count, Ordering::SeqCst);
+        if count == shown {
+            return Ok(());
+        }
+        if count == 0 {
+            return self.bytes.write_all(RESTORE_TITLE);
+        }
+        if shown == 0 {
+            self.bytes.write_all(SAVE_TITLE)?;
+        }
+        write!(self.bytes, "\x1b]2;({count}) distchat\x1b\\")
+    }
+
     /// Shows lines as they are until the next frame. The terminal wraps them, so they can be copied.
     pub(crate) fn show_for_copying(&mut self, lines: &[String]) -> std::io::Result<()> {
         let mut bytes = self.bytes.clone();
@@ -271,6 +291,9 @@ pub fn restore() {
     let _ = bytes.queue(DisableMouseCapture);
     if is_xterm() {
         bytes.extend(XTERM_ALT_BACK);
+    }
+    if TITLE_COUNT.swap(0, Ordering::SeqCst) > 0 {
+        bytes.extend(RESTORE_TITLE);
     }
     // Writing to memory cannot fail, and nothing can be done about errors further down.
     let _ = queue!(

@@ -229,12 +229,10 @@ fn all_unread_lines_are_counted_and_the_first_is_reachable() {
     scene.restart();
     scene.shows("2 rust 1k@1");
     scene.key(KeyCode::Char('a'), KeyModifiers::ALT);
-    scene.shows_not("rust 1k");
-    scene.shows_not("── new ──");
-    scene.key(KeyCode::Char('a'), KeyModifiers::ALT);
+    scene.shows("2 rust 980@1");
     let rows = scene.transcript();
     let line = rows.iter().position(|row| row.contains("── new ──")).unwrap();
-    assert!(rows[line - 1].ends_with("│ seen") && rows[line + 1].ends_with("│ unseen"), "{}", scene.screen());
+    assert!(rows[line + 1].ends_with("│ unseen"), "{}", scene.screen());
 }
 
 #[test]
@@ -287,9 +285,11 @@ fn late_mention_notifies() {
 fn late_message_is_pointed_out_after_switching_rooms() {
     let mut scene = Scene::new(80, 24);
     scene.open("rust");
+    scene.key(KeyCode::Char('2'), KeyModifiers::ALT);
     for second in 100..150 {
         scene.arrives_in("rust", message(second, 2, "newer"));
     }
+    scene.key(KeyCode::Char('1'), KeyModifiers::ALT);
     scene.arrives_in("rust", Message { delay: Some(Duration::from_secs(60)), ..message(5, 3, "me: please call") });
     scene.key(KeyCode::Char('2'), KeyModifiers::ALT);
     scene.shows("1 earlier message arrived");
@@ -503,16 +503,14 @@ fn unread_marker_stays_until_seen() {
     }
     scene.arrives_in("rust", message(100, 2, "me: look"));
     scene.arrives_in("zoo", message(2, 2, "elsewhere"));
-    for shown in ["┃ me: look", "│ elsewhere"] {
-        scene.key(KeyCode::Char('a'), KeyModifiers::ALT);
-        scene.shows(shown);
-    }
+    scene.key(KeyCode::Char('a'), KeyModifiers::ALT);
+    scene.shows("2 rust 81@1");
+    scene.key(KeyCode::Char('3'), KeyModifiers::ALT);
+    scene.shows("│ elsewhere");
     // One more does not move the line.
     scene.arrives_in("rust", message(101, 2, "the newest"));
     scene.key(KeyCode::Char('a'), KeyModifiers::ALT);
-    scene.shows("│ the newest");
-    scene.shows_not("── new ──");
-    scene.key(KeyCode::Char('a'), KeyModifiers::ALT);
+    scene.shows("2 rust 82@1");
     let rows = scene.transcript();
     let line = rows.iter().position(|row| row.contains("── new ──")).expect("there is a line");
     assert!(rows[line - 1].ends_with("│ seen") && rows[line + 1].ends_with("│ unseen"), "{}", scene.screen());

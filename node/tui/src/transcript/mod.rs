@@ -24,7 +24,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use distchat_node::{AuthorId, Body, Key, Line, MessageId, Timestamp};
+use distchat_node::{AuthorId, Body, Delivery, Key, Line, MessageId, Timestamp};
 
 use self::folds::{Folds, may_fold};
 use crate::Direction;
@@ -123,6 +123,10 @@ pub(super) struct Transcript {
     stale: bool,
     /// Long messages that are shown in full.
     pub(super) expanded: BTreeSet<Key>,
+    /// A message that the reader has jumped to, and the text in it that must come on the screen.
+    sought: Option<(Key, String)>,
+    /// The columns for names: those of the longest one that has been on the screen.
+    name_width: usize,
 }
 
 /// Returns how much later than it was written a message arrived, if that is worth mentioning.
@@ -138,6 +142,17 @@ pub(super) fn is_in_thread(line: &Line) -> bool {
 /// Returns the delay of a late message.
 fn lateness(line: &Line) -> Option<Duration> {
     notable_delay(line).filter(|_| line.among_read)
+}
+
+fn has_same_text(line: &Line, other: &Line) -> bool {
+    // A reply that shows a file is kept with that file as its body.
+    let text = |line: &Line| line.with_attachment().as_ref().unwrap_or(line).body.text().to_owned();
+    line.body.is_deleted() == other.body.is_deleted() && text(line) == text(other)
+}
+
+/// Returns the delivery of an earlier copy of a line, unless the line has been edited or deleted since.
+fn delivery_for(line: &Line, known: &Line) -> Option<Delivery> {
+    known.delivery.filter(|_| has_same_text(line, known))
 }
 
 impl Transcript {
@@ -365,7 +380,7 @@ impl Transcript {
         }
         for mut line in self.folds.fold(lines, &self.entries) {
             // Loaded lines come without their delivery, so the one from before the reload is kept.
-            line.delivery = known.get(&line.key).and_then(|known| known.delivery);
+            line.delivery = known.get(&line.key).and_then(|known| delivery_for(&line, known));
             self.insert(Arc::new(line));
         }
     }
@@ -429,9 +444,9 @@ impl Transcript {
         }
     }
 
-    /// Adds or replaces a line, unless it is not to be shown. A known delivery stays: only [`Self::settle`] changes it.
+    /// Adds or replaces a line, unless it is not to be shown. A known delivery stays for as long as the text does.
     fn insert(&mut self, mut line: Arc<Line>) {
-        if let Some(known) = self.entries.get(&line.key).and_then(|known| known.delivery) {
+        if let Some(known) = self.entries.get(&line.key).and_then(|known| delivery_for(&line, known)) {
             Arc::make_mut(&mut line).delivery = Some(known);
         }
         self.held.remove(&line.key);
@@ -489,7 +504,7 @@ impl Transcript {
     pub(super) fn settle(&mut self, reloaded: Line) {
         let reloaded = reloaded.with_attachment().unwrap_or(reloaded);
         let Some(line) = self.entries.get_mut(&reloaded.key).map(Arc::make_mut) else { return };
-        line.delivery = reloaded.delivery;
+        line.delivery = delivery_for(line, &reloaded);
         if let (Body::File(shown), Body::File(reloaded)) = (&mut line.body, reloaded.body) {
             shown.state = reloaded.state;
             shown.relay = reloaded.relay;
@@ -570,6 +585,24 @@ impl Transcript {
         if !self.covers(to) {
             self.leave_window();
         }
+    }
+
+    /// Moves the reader to the first line of others from that place on.
+    pub(super) fn jump_to_unread(&mut self, from: Key) {
+        if !self.covers(from) {
+            return self.jump(from);
+        }
+        let first = self.entries.range(from..).find(|(_, line)| !line.is_by_user());
+        if let Some((&first, _)) = first {
+            self.jump(first);
+        }
+    }
+
+    /// Moves the reader to that message, and unfolds it. If it is long, the screen shows the row that has `text`.
+    pub(super) fn jump_to_text(&mut self, to: Key, text: Option<String>) {
+        self.jump(to);
+        self.expanded.insert(to);
+        self.sought = text.map(|text| (to, text));
     }
 
     /// Moves the reader to the first late message that they have not seen yet, and returns it.

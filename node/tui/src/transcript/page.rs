@@ -6,7 +6,7 @@
 use distchat_node::{Key, Line};
 
 use super::rows::Look;
-use super::{ScrollPosition, Transcript, VisibleRange};
+use super::{CONTEXT_ROWS, ScrollPosition, Transcript, VisibleRange};
 
 /// Row offsets that lie outside of any message.
 const BEFORE_ALL_ROWS: isize = isize::MIN;
@@ -108,16 +108,11 @@ pub(crate) fn scroll(transcript: &mut Transcript, look: &Look<'_>, step: isize, 
 
 /// Returns the rows at the reader's position, for a screen of that height, and notes them as the visible range.
 pub(crate) fn lay_out(transcript: &mut Transcript, look: &Look<'_>, height: usize) -> Vec<PageRow> {
-    let mut position = transcript.position;
-    let rows = match position {
-        ScrollPosition::Following => None,
-        ScrollPosition::At { top, row_offset } => page_at(transcript, look, top, row_offset, height),
-    };
-    // Near the end there are not enough rows below. Then the last screen is shown, and new messages are followed.
-    if rows.is_none() && transcript.is_to_end() {
-        position = ScrollPosition::Following;
+    show_sought(transcript, look, height);
+    let (mut rows, mut position) = current_page(transcript, look, height);
+    while widen_names(transcript, look, &rows) {
+        (rows, position) = current_page(transcript, look, height);
     }
-    let rows = rows.unwrap_or_else(|| last_page(transcript, look, height));
     let visible = match (rows.first(), rows.last()) {
         (Some(top), Some(end)) => Some(VisibleRange { first: top.key, last: end.key, row_offset: top.row_offset }),
         _ => None,
@@ -130,6 +125,40 @@ pub(crate) fn lay_out(transcript: &mut Transcript, look: &Look<'_>, height: usiz
     }
     transcript.set_visible_range(visible, position);
     rows
+}
+
+/// Returns the rows at the reader's position, and the position that results.
+fn current_page(transcript: &Transcript, look: &Look<'_>, height: usize) -> (Vec<PageRow>, ScrollPosition) {
+    if let ScrollPosition::At { top, row_offset } = transcript.position
+        && let Some(rows) = page_at(transcript, look, top, row_offset, height)
+    {
+        return (rows, transcript.position);
+    }
+    // Near the end there are not enough rows below. Then the last screen is shown, and new messages are followed.
+    let position = if transcript.is_to_end() { ScrollPosition::Following } else { transcript.position };
+    (last_page(transcript, look, height), position)
+}
+
+/// Makes room for the names in these rows, and returns whether they had too little.
+fn widen_names(transcript: &mut Transcript, look: &Look<'_>, rows: &[PageRow]) -> bool {
+    let lines = rows.iter().filter_map(|row| transcript.entries.get(&row.key));
+    let needed = lines.map(|line| look.name_width(line)).max().unwrap_or(0);
+    let is_too_narrow = needed > transcript.name_width;
+    transcript.name_width = transcript.name_width.max(needed);
+    is_too_narrow
+}
+
+/// Once the sought message is loaded, scrolls to the row with the sought text if that is below the screen.
+fn show_sought(transcript: &mut Transcript, look: &Look<'_>, height: usize) {
+    let entries = &transcript.entries;
+    let Some((key, text)) = transcript.sought.take_if(|(key, _)| entries.contains_key(key)) else { return };
+    let own_rows = rows_from(transcript, look, key, 0).take_while(|row| row.key == key);
+    let mut offsets = own_rows.filter(|row| row.line.to_string().contains(&text)).map(|row| row.row_offset);
+    let found = offsets.next();
+    drop(offsets);
+    if let Some(row_offset) = found.filter(|offset| offset + CONTEXT_ROWS >= height.cast_signed()) {
+        transcript.move_to(ScrollPosition::At { top: key, row_offset: row_offset - CONTEXT_ROWS });
+    }
 }
 
 fn last_page(transcript: &Transcript, look: &Look<'_>, height: usize) -> Vec<PageRow> {

@@ -75,7 +75,7 @@ impl Look<'_> {
         // Every direct message concerns the reader, so that is no reason for a mark.
         let concerns_reader =
             line.concern.is_some_and(|concern| concern != Concern::Direct) || line.concerns(self.own_nick);
-        let (mut head, indent) = self.head(line, concerns_reader);
+        let (mut head, indent) = self.head(line, concerns_reader, transcript.name_width);
         if let Some(context) = self.context(&head, transcript, line) {
             rows.push(context);
             // The time and the name stand beside the quote, and are not repeated.
@@ -122,8 +122,14 @@ impl Look<'_> {
     /// Returns the rows of a line's text, with the mark of its delivery. What exceeds `max_rows` is folded.
     fn text_rows(&self, line: &Line, head: Vec<Span<'static>>, indent: &[Span<'static>], max_rows: usize) -> Vec<Row> {
         let has_mark = line.own && self.width >= MIN_WIDTH_FOR_NAME_COLUMN;
-        let width = if has_mark { self.width - MARK_WIDTH } else { self.width };
+        // Several lines may be code, which needs the width. Their mark gets a row of its own if the last one is full.
+        let has_mark_column = has_mark && !line.text().contains('\n');
+        let width = if has_mark_column { self.width - MARK_WIDTH } else { self.width };
         let (mut rows, is_cut) = wrap_all(head, indent, self.text(line, max_rows), width, max_rows);
+        let is_last_row_full = rows.last().is_some_and(|row| span_columns(&row.spans) + MARK_WIDTH > self.width);
+        if has_mark && !has_mark_column && is_last_row_full {
+            rows.push(Row::from(indent.to_vec()));
+        }
         if has_mark
             && let Some(mark) = words::shown_delivery(line).and_then(delivery_mark)
             && let Some(last) = rows.last_mut()
@@ -180,34 +186,50 @@ impl Look<'_> {
         Row::styled(format!("{}{text}{}", "─".repeat(left), "─".repeat(right)), style)
     }
 
-    /// Returns what stands before the text: in its first row, and in the others.
-    fn head(&self, line: &Line, concerns_reader: bool) -> (Vec<Span<'static>>, Vec<Span<'static>>) {
-        let theme = self.theme;
-        let time = Span::styled(self.clock.time(line.key.time.millis()), theme.dim);
-        let name = |width: usize| match &line.bot {
+    /// Returns the most columns that a name gets, or `None` if the screen is too narrow for a column of names.
+    fn max_name_width(&self) -> Option<usize> {
+        match self.width {
+            MIN_WIDTH_FOR_WIDE_NAMES.. => Some(WIDE_NAME_WIDTH),
+            MIN_WIDTH_FOR_NAME_COLUMN.. => Some(NAME_WIDTH),
+            _ => None,
+        }
+    }
+
+    /// Returns how wide the column of names must be for a line.
+    pub(super) fn name_width(&self, line: &Line) -> usize {
+        self.max_name_width().map_or(0, |max_width| span_columns(&self.sender(line, max_width)))
+    }
+
+    /// Returns what stands in the place of the name, in at most `width` columns.
+    fn sender(&self, line: &Line, width: usize) -> Vec<Span<'static>> {
+        let style = self.theme.nick(line.author);
+        match &line.bot {
             Some(bot) => {
                 let name = fit(&visible(bot.as_str()), width.saturating_sub(BOT_SUFFIX.len()));
-                vec![Span::styled(name, theme.nick(line.author)), Span::styled(BOT_SUFFIX, theme.dim)]
+                vec![Span::styled(name, style), Span::styled(BOT_SUFFIX, self.theme.dim)]
             }
-            None if line.body.is_action() => vec![Span::styled("*", theme.nick(line.author))],
+            None if line.body.is_action() => vec![Span::styled("*", style)],
             None => self.name(line, width),
-        };
-        let name_width = match self.width {
-            MIN_WIDTH_FOR_WIDE_NAMES.. => WIDE_NAME_WIDTH,
-            MIN_WIDTH_FOR_NAME_COLUMN.. => NAME_WIDTH,
-            _ => {
-                let mut head = vec![time, Span::raw(" ")];
-                head.extend(name(INLINE_NAME_WIDTH));
-                head.push(Span::raw(" "));
-                return (head, vec![Span::raw("  ")]);
-            }
+        }
+    }
+
+    /// Returns what stands before the text: in its first row, and in the others.
+    fn head(&self, line: &Line, concerns_reader: bool, name_width: usize) -> (Vec<Span<'static>>, Vec<Span<'static>>) {
+        let theme = self.theme;
+        let time = Span::styled(self.clock.time(line.key.time.millis()), theme.dim);
+        let Some(max_name_width) = self.max_name_width() else {
+            let mut head = vec![time, Span::raw(" ")];
+            head.extend(self.sender(line, INLINE_NAME_WIDTH));
+            head.push(Span::raw(" "));
+            return (head, vec![Span::raw("  ")]);
         };
         let bar = if concerns_reader {
             Span::styled(" ┃ ", theme.mention.remove_modifier(Modifier::REVERSED))
         } else {
             Span::styled(" │ ", theme.dim)
         };
-        let name = name(name_width);
+        let name = self.sender(line, max_name_width);
+        let name_width = name_width.min(max_name_width);
         let padding = name_width.saturating_sub(span_columns(&name));
         // The padding assumes the widest that a terminal may draw the name. If the name takes fewer cells, blanks fill the rest.
         let spare = span_columns(&name).saturating_sub(name.iter().map(|span| cells(&span.content)).sum());
@@ -385,6 +407,12 @@ fn wrap_all(
     let mut rows = Vec::new();
     let mut head = Some(head);
     for paragraph in paragraphs {
+        let mut indent = indent;
+        if paragraph.is_code && span_columns(indent) + paragraph.columns() > width {
+            // Code that does not fit beside the names goes below them.
+            rows.extend(head.take().map(Row::from));
+            indent = &[];
+        }
         let first = [head.take().unwrap_or_else(|| indent.to_vec()), paragraph.head].concat();
         let (more, is_cut) =
             wrap(first, [indent, &paragraph.indent].concat(), &paragraph.pieces, width, max_rows - rows.len());

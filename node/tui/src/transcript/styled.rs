@@ -8,7 +8,7 @@ use ratatui::style::{Modifier, Style};
 use ratatui::text::Span;
 
 use crate::theme::Theme;
-use crate::wrap::{Piece, columns};
+use crate::wrap::{Piece, columns, span_columns};
 
 /// Text that begins on a new row.
 #[derive(Default)]
@@ -17,6 +17,15 @@ pub(super) struct Paragraph {
     pub(super) head: Vec<Span<'static>>,
     pub(super) indent: Vec<Span<'static>>,
     pub(super) pieces: Vec<Piece>,
+    pub(super) is_code: bool,
+}
+
+impl Paragraph {
+    /// Returns how many columns it needs so that none of its lines wraps.
+    pub(super) fn columns(&self) -> usize {
+        let text: String = self.pieces.iter().map(|(text, _)| text.as_str()).collect();
+        span_columns(&self.indent) + text.lines().map(columns).max().unwrap_or(0)
+    }
 }
 
 /// Returns the paragraphs of a text that follows `prefix`: at least one. Mentions of `names` are highlighted.
@@ -49,8 +58,8 @@ pub(crate) fn highlighted(text: &str, mut ranges: Vec<Range<usize>>, style: Styl
 }
 
 fn paragraph(block: &Block, names: &[&str], theme: &Theme) -> Paragraph {
-    let mut paragraph = Paragraph::default();
-    let Paragraph { head, indent, pieces } = &mut paragraph;
+    let mut paragraph = Paragraph { is_code: block.kind == BlockKind::Code, ..Paragraph::default() };
+    let Paragraph { head, indent, pieces, .. } = &mut paragraph;
     if block.quoted {
         head.push(Span::styled("▎ ", theme.dim));
     }

@@ -124,7 +124,7 @@ export class Inbox extends EventTarget {
   }
 
   /**
-   * Marks the lines on the screen as read in the inbox. The reading position alone misses late lines, and those reached by a jump.
+   * Marks the lines on the screen as read in the inbox. The reading position reads none of them.
    * @type {(room: string, lines: Line[]) => Promise<void>}
    */
   async noteSeen(room, lines) {

@@ -26,8 +26,6 @@ export class ThreadMarks {
   /** @type {Promise<unknown>} */
   #lastReport = Promise.resolve();
   #lastRefresh = Promise.resolve();
-  /** An unread reply that a jump has passed over. Nothing becomes read until the user is back there. */
-  #skipped = "";
 
   /**
    * @param {{room: string, key: string}} thread
@@ -57,27 +55,21 @@ export class ThreadMarks {
     this.#showLevel();
   }
 
-  /** @param {string} key */
-  jumpedTo(key) {
-    const firstUnread = this.#status.first_unread;
-    if (firstUnread && firstUnread < key) this.#skipped = firstUnread;
-  }
-
   /** The user has answered, or has gone to the end on purpose. */
   resumeReading() {
     this.#isMarkedHere = false;
     this.#hasNewMark = false;
     this.#read = "";
-    this.#skipped = "";
   }
 
   /**
-   * Takes the replies on the screen as read.
+   * Takes the replies on the screen as read, unless an unread one stands above them. One that the user has marked was seen before.
    * @type {(first: string, last: string) => void}
    */
   noteSeen(first, last) {
-    if (first <= this.#skipped) this.#skipped = "";
-    if (this.isMarked || this.#skipped || last <= this.#read) return;
+    const { first_unread: unread, marked } = this.#status;
+    const hasSkipped = unread !== null && unread < first && unread !== marked;
+    if (this.isMarked || hasSkipped || last <= this.#read) return;
     this.#read = last;
     this.#lastReport = this.#reportRead(last).catch((error) => {
       this.#read = "";

@@ -9,14 +9,17 @@ const COMMAND = /^\/([a-z?]+(\s|$)|\s*$|join(p|dm)\/)/i;
 /** These would choose the room's latest message, not the one that the user has in view. */
 const CHOOSES_TARGET = /^\/((reply|react|edit|delete|pin|unpin)(\s|$)|(thread|unread)$)/i;
 const ACTION = /^\/me\s+(\S.*)$/is;
-/** Two slashes stand for one, except in `// comment`. */
-const DOUBLED = /^\/\/(?!\/*[ \t!])/;
+/** Two slashes stand for one, except in `// comment` and in a text of several lines. */
+const DOUBLED = /^\/\/(?!\/*[ \t!])(?!.*\n)/;
 
 /**
  * Returns what must be typed to post this text.
  * @type {(text: string) => string}
  */
-export const asTyped = (text) => (COMMAND.test(text) || DOUBLED.test(text) ? `/${text}` : text);
+export function asTyped(text) {
+  const needsEscape = !text.includes("\n") && (COMMAND.test(text) || DOUBLED.test(text));
+  return needsEscape ? `/${text}` : text;
+}
 
 /** @type {(kind: "reply" | "edit", line: string) => string} */
 function whyRefused(kind, line) {
@@ -30,7 +33,8 @@ function whyRefused(kind, line) {
  * @type {(kind: "reply" | "edit", to: string, line: string) => Input | null}
  */
 export function readTyped(kind, to, line) {
-  if (!COMMAND.test(line)) return { post: { do: kind, to, text: line.replace(DOUBLED, "/") } };
+  const isText = !COMMAND.test(line) || (kind === "edit" && line.includes("\n"));
+  if (isText) return { post: { do: kind, to, text: line.replace(DOUBLED, "/") } };
   // An action cannot be a reply. This is `slash::action_as_text`.
   const action = kind === "reply" && ACTION.exec(line)?.[1];
   if (action) return { post: { do: kind, to, text: `_${action}_` } };

@@ -1,17 +1,18 @@
 // The input: a text, a reply or an edit. Each room and each thread has its own draft.
 
 import { call, isConnected } from "../connection.js";
-import { attempt, byId, h } from "../dom.js";
+import { attempt, h } from "../dom.js";
 import { coversChat } from "../lists/panel.js";
 import { senderOf, textOf } from "../sender.js";
 import { isGroup, roomLabel } from "../words.js";
 import { asTyped, readTyped } from "./commands.js";
 
+/** @import { Contexts } from "./contexts.js" */
 /** @import { Drafts } from "./drafts.js" */
 /** @import { Target } from "./target.js" */
 /** @import { Input, Line } from "../types.js" */
 /** @typedef {(input: Input, target?: string) => void} Send */
-/** @typedef {{kind: "reply" | "edit", line: Line}} Context The line that the text answers or replaces. */
+/** @typedef {{kind: "reply" | "edit", key: string, line?: Line | undefined}} Context The line that the text answers or replaces. */
 /**
  * What goes with the files that are shared from an input.
  * @typedef {object} Accompaniment
@@ -39,14 +40,8 @@ function isSendKey({ key, ctrlKey, metaKey, shiftKey }, { value, selectionStart 
   return key === "Enter" && (ctrlKey || metaKey || !wantsNewLine);
 }
 
-/** @type {Map<string, {context: Context, text: string}>} The replies and edits that were begun in other rooms and threads. */
-const unfinished = new Map();
-
 /** @type {WeakMap<Input, Context>} For the inputs that may yet return unsent. */
 const sentContexts = new WeakMap();
-
-/** update.js does not reload the page while an element has this attribute. */
-const protectUnfinished = () => byId("text").toggleAttribute("data-unsaved", unfinished.size > 0);
 
 /** A longer draft is no caption. */
 const MAX_CAPTION = 4000;
@@ -75,6 +70,7 @@ export class Composer {
   /** The thread that a text without a context answers. */
   #thread;
   #drafts;
+  #contexts;
   /** Only the room's input has one. In a thread, such commands are refused. */
   #target;
   #room = "";
@@ -87,15 +83,16 @@ export class Composer {
 
   /**
    * @param {HTMLElement} form
-   * @param {Drafts} drafts
+   * @param {{drafts: Drafts, contexts: Contexts}} memory
    * @param {{send: Send, lastOwn: () => Line | undefined, target?: Target}} actions
    * @param {{thread?: string, signal?: AbortSignal}} panel For the input of a thread, until that closes.
    */
-  constructor(form, drafts, actions, { thread, signal } = {}) {
+  constructor(form, { drafts, contexts }, actions, { thread, signal } = {}) {
     this.#form = form;
     this.#input = /** @type {HTMLTextAreaElement} */ (this.#part("textarea"));
     this.#thread = thread;
     this.#drafts = drafts;
+    this.#contexts = contexts;
     this.#target = actions.target;
     this.#input.addEventListener("input", () => {
       this.#changed();
@@ -129,7 +126,6 @@ export class Composer {
     if (thread) ofThread = this;
     else ofRoom = this;
     signal?.addEventListener("abort", () => {
-      this.#park();
       ofThread = undefined;
     });
   }
@@ -149,7 +145,7 @@ export class Composer {
   accompaniment() {
     const isInThread = !!this.#thread;
     if (this.#context?.kind === "edit") return { to: this.#thread, isInThread };
-    const to = this.#context?.line.key ?? this.#thread;
+    const to = this.#context?.key ?? this.#thread;
     const typed = this.#input.value;
     const isCaption = !typed.startsWith("/") && typed.length <= MAX_CAPTION;
     const caption = isCaption ? typed : "";
@@ -162,7 +158,7 @@ export class Composer {
       this.#drafts.takeBack(room, caption, this.#thread);
       if (room !== this.#room) return;
       this.showDraft();
-      if (to && this.#context?.line.key === to) this.#endContext();
+      if (to && this.#context?.key === to) this.#endContext();
     };
     /** @param {string} edited */
     const cancelled = (edited) => {
@@ -194,22 +190,13 @@ export class Composer {
     if (isShown && newValue === this.#draft) this.#set(newValue);
   }
 
-  #park() {
-    if (this.#context) unfinished.set(this.#thread ?? this.#room, { context: this.#context, text: this.#input.value });
-    protectUnfinished();
-  }
-
   /** @param {string} room */
   open(room) {
-    this.#park();
-    const place = this.#thread ?? room;
-    const parked = unfinished.get(place);
-    unfinished.delete(place);
-    protectUnfinished();
+    const begun = this.#contexts.get(room, this.#thread);
     this.#room = room;
-    this.#setContext(parked?.context ?? null);
+    this.#setContext(begun && { kind: begun.kind, key: begun.key });
     if (!this.#thread) this.showRoomName();
-    this.#set(parked?.context.kind === "edit" ? parked.text : this.#draft);
+    this.#set(begun?.kind === "edit" ? begun.text : this.#draft);
   }
 
   /** Shows the draft again, to which a text may have returned. */
@@ -228,10 +215,7 @@ export class Composer {
   async refreshQuote() {
     const context = this.#context;
     if (context?.kind !== "reply") return;
-    const [line = { ...context.line, text: "" }] = await call("refresh", {
-      room: this.#room,
-      keys: [context.line.key],
-    });
+    const [line] = await call("refresh", { room: this.#room, keys: [context.key] });
     if (context === this.#context) this.#setContext({ ...context, line });
   }
 
@@ -241,17 +225,14 @@ export class Composer {
     if (!context) return;
     const { kind, line } = context;
     this.#part(".context").dataset.kind = kind;
-    this.#part(".context-text").replaceChildren(
-      ...(kind === "edit"
-        ? ["Editing"]
-        : ["Replying to ", h("bdi", {}, senderOf(line)), ": ", h("bdi", {}, textOf(line))]),
-    );
+    const answered = line ? [h("bdi", {}, senderOf(line)), ": ", h("bdi", {}, textOf(line))] : ["a message"];
+    this.#part(".context-text").replaceChildren(...(kind === "edit" ? ["Editing"] : ["Replying to ", ...answered]));
   }
 
   /** @type {(kind: "reply" | "edit", line: Line) => void} */
   begin(kind, line) {
     this.#endContext();
-    this.#setContext({ kind, line });
+    this.#setContext({ kind, key: line.key, line });
     this.#set(kind === "edit" ? asTyped(line.file?.caption ?? line.text) : this.#input.value);
     this.#input.focus();
   }
@@ -264,11 +245,8 @@ export class Composer {
   giveBack(room, text) {
     this.#drafts.giveBack(room, text);
     // What returns is no part of a reply that was begun since.
-    if (unfinished.get(room)?.context.kind === "reply" && text) unfinished.delete(room);
-    protectUnfinished();
-    if (room !== this.#room || this.#context?.kind === "edit" || !text) return;
-    this.#context = null;
-    this.open(room);
+    if (this.#contexts.get(room)?.kind === "reply" && text) this.#contexts.keep(room, null);
+    if (room === this.#room && this.#context?.kind !== "edit" && text) this.open(room);
   }
 
   /**
@@ -277,14 +255,15 @@ export class Composer {
    */
   resume(room, text, sent) {
     const context = sentContexts.get(sent);
-    const isShown = room === this.#room;
-    const hasOtherContext = isShown ? this.#context !== null : unfinished.has(room);
+    const hasOtherContext = this.#contexts.get(room, this.#thread) !== null;
     const wouldJoinDraft = context?.kind === "reply" && this.#drafts.get(room, this.#thread) !== "";
     if (!context || hasOtherContext || wouldJoinDraft) return false;
     if (context.kind === "reply") this.#drafts.keep(room, text, this.#thread);
-    unfinished.set(this.#thread ?? room, { context, text });
-    protectUnfinished();
-    if (isShown) this.open(room);
+    this.#contexts.keep(room, { ...context, text }, this.#thread);
+    if (room === this.#room) {
+      this.open(room);
+      this.#setContext(context);
+    }
     return true;
   }
 
@@ -337,6 +316,7 @@ export class Composer {
     const text = this.#input.value;
     this.#isRestored = false;
     if (this.#context?.kind !== "edit") this.#drafts.keep(this.#room, text, this.#thread);
+    this.#contexts.keep(this.#room, this.#context && { ...this.#context, text }, this.#thread);
     // If the row shrank while the text is measured, the transcript would scroll.
     const row = /** @type {HTMLElement} */ (this.#input.parentElement);
     row.style.minHeight = `${row.offsetHeight}px`;
@@ -348,7 +328,7 @@ export class Composer {
   /** @param {Send} send */
   #submit(send) {
     const text = this.#input.value.trimEnd();
-    const answered = this.#context?.line.key ?? this.#thread;
+    const answered = this.#context?.key ?? this.#thread;
     const input = answered ? readTyped(this.#context?.kind ?? "reply", answered, text) : { line: text };
     // The list would cover the reason for a refusal.
     this.#completion?.close();

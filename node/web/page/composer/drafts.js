@@ -1,23 +1,12 @@
 // The drafts of rooms and threads. The browser stores them, except secrets and those of rooms whose messages disappear.
 
 import { byId } from "../dom.js";
+import { secrets } from "./secrets.js";
 
 /** @import { Remembered } from "../dom.js" */
 
-/**
- * Whether a text may have an invitation in it. That is a secret, and is not stored.
- * @type {(text: string) => boolean}
- */
-export function hasSecret(text) {
-  // URLs, mail and HTML may have encoded the tilde, put invisible things in, or wrapped and quoted the text.
-  const withTildes = text.replace(/(%(25)?|=)7e|&(#126|#x7e|tilde);|[˜⁓∼〜～]/gi, "~");
-  const decoded = withTildes.replace(/%(25)?[0-9a-f]{2}|<wbr\/?>|\p{Cf}/giu, "");
-  const unwrapped = decoded.replace(/[=\p{Pd}]?\s*[\n>][>|\s]*/gu, "");
-  const hasSecretAfterTilde = /~[a-z0-9]{16}/iu.test(unwrapped);
-  // Without the tilde, it takes 32 characters of base 32 that follow a similar sign, or have a digit among them.
-  const hasBareSecret = /([_`^\p{Pd}]|(?=[a-z]{0,31}[2-7]))[a-z2-7]{32}/iu.test(unwrapped);
-  return hasSecretAfterTilde || hasBareSecret;
-}
+/** @type {Set<Drafts>} Those with a text that a reload would lose. */
+const withUnstored = new Set();
 
 /** @type {(room: string, thread?: string) => string} */
 const nameOf = (room, thread) => (thread ? `reply ${thread}` : `draft ${room}`);
@@ -25,7 +14,7 @@ const nameOf = (room, thread) => (thread ? `reply ${thread}` : `draft ${room}`);
 export class Drafts extends EventTarget {
   #remembered;
   #forgets;
-  /** @type {Map<string, {room: string, text: string}>} */
+  /** @type {Map<string, {room: string, text: string, thread: string | undefined}>} */
   #unstored = new Map();
 
   /**
@@ -36,6 +25,9 @@ export class Drafts extends EventTarget {
     super();
     this.#remembered = remembered;
     this.#forgets = forgets;
+    secrets.addEventListener("change", () => {
+      for (const { room, text, thread } of [...this.#unstored.values()]) this.keep(room, text, thread);
+    });
   }
 
   /** @type {(room: string, thread?: string) => string} */
@@ -48,9 +40,17 @@ export class Drafts extends EventTarget {
    * @type {(room: string) => boolean}
    */
   hasAny(room) {
-    const unstored = [...this.#unstored.values()].filter((draft) => draft.room === room).map(({ text }) => text);
-    const replies = this.#storedThreads(room).map((thread) => this.get(room, thread));
-    return [this.get(room), ...replies, ...unstored].some((text) => text.trim() !== "");
+    const replies = this.threadsOf(room).map((thread) => this.get(room, thread));
+    return [this.get(room), ...replies].some((text) => text.trim() !== "");
+  }
+
+  /**
+   * Returns the threads of a room that have a draft.
+   * @type {(room: string) => string[]}
+   */
+  threadsOf(room) {
+    const unstored = [...this.#unstored.values()].filter((draft) => draft.room === room);
+    return [...new Set([...this.#storedThreads(room), ...unstored.flatMap(({ thread }) => thread ?? [])])];
   }
 
   /** @type {(room: string) => string[]} */
@@ -69,17 +69,25 @@ export class Drafts extends EventTarget {
 
   /** @type {(room: string, text: string) => boolean} */
   mayStore(room, text) {
-    return !hasSecret(text) && !this.#forgets(room);
+    return !this.#forgets(room) && secrets.verdict(room, text) === "clear";
   }
 
   /** @type {(room: string, text: string, thread?: string) => void} */
   keep(room, text, thread) {
     const name = nameOf(room, thread);
-    if (text && !this.mayStore(room, text)) this.#unstored.set(name, { room, text });
+    const before = this.#remembered.get(name);
+    secrets.noteStored(before);
+    if (text && !this.mayStore(room, text)) this.#unstored.set(name, { room, text, thread });
     else this.#unstored.delete(name);
-    byId("app").toggleAttribute("data-unsaved", this.#unstored.size > 0);
+    if (this.#unstored.size > 0) withUnstored.add(this);
+    else withUnstored.delete(this);
+    byId("app").toggleAttribute("data-unsaved", withUnstored.size > 0);
+
+    // Until the program has answered, a reload brings back the draft as it was before.
+    const awaitsVerdict = !this.#forgets(room) && secrets.verdict(room, text) === "unknown";
+    if (awaitsVerdict) return;
     const stored = this.#unstored.has(name) ? "" : text;
-    if (stored !== this.#remembered.get(name)) this.#remembered.set(name, stored);
+    if (stored !== before) this.#remembered.set(name, stored);
     if (thread) this.#noteThread(room, thread, stored !== "");
   }
 

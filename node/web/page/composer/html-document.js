@@ -3,8 +3,10 @@
 // The HTML is parsed into a document without a window, which runs and fetches nothing. So no browser applies its style sheets.
 
 const UNSEEN = "script, style, title, template, noscript, iframe, object, svg, select, comment, [hidden]";
+const SPOKEN = ".sr-only, .visually-hidden, .visuallyhidden, .screen-reader-text";
+const CLIPPED = /clip: *rect\( *[01](px)?[, ]+[01](px)?[, ]+[01](px)?[, ]|clip-path: *inset\( *(50|100)%/i;
 /** Only rules with these properties matter. */
-const READ_PROPERTIES = /display|visibility|mso-hide|font|text-decoration|margin|list-style/i;
+const READ_PROPERTIES = /display|visibility|clip|mso-hide|font|text-decoration|margin|list-style/i;
 /** Each rule costs a walk through the document. */
 const MAX_RULES = 200;
 
@@ -65,6 +67,17 @@ export function shownPart(html) {
   applySheets(pasted);
   for (const element of pasted.body.querySelectorAll("*")) if (isHidden(element)) element.remove();
   return pasted.body;
+}
+
+/**
+ * Removes the texts that only a screen reader tells, and returns whether there were any. The clipboard's plain text has them.
+ * @type {(body: HTMLElement) => boolean}
+ */
+export function removeSpoken(body) {
+  const isSpoken = (/** @type {Element} */ element) => element.matches(SPOKEN) || CLIPPED.test(cssOf(element));
+  const spoken = [...body.querySelectorAll("*")].filter(isSpoken);
+  for (const element of spoken) element.remove();
+  return spoken.length > 0;
 }
 
 /** @type {(body: HTMLElement) => Text[]} */

@@ -3,7 +3,8 @@
 // Only strings leave that document. In doubt, the clipboard's plain text stays.
 
 import { sleep } from "../dom.js";
-import { cssOf, differsFrom, hasGapBelow, shownPart, textNodesOf } from "./html-document.js";
+import { asCode, isAllCode } from "./html-code.js";
+import { cssOf, differsFrom, hasGapBelow, removeSpoken, shownPart, textNodesOf } from "./html-document.js";
 import { markerOf } from "./html-lists.js";
 import { PLAIN, changesMeaning, checkboxOf, shifted, styleOf, withMarkers } from "./html-styles.js";
 
@@ -71,6 +72,13 @@ class Lines {
     this.endLine();
   }
 
+  /** @param {string} text */
+  addQuote(text) {
+    if (!text) return;
+    this.addBlock(text.replace(/^/gm, "> "));
+    this.breakLine();
+  }
+
   toString() {
     const lines = withMarkers(this.#runs).replaceAll("\u00a0", " ").split("\n");
     return lines
@@ -80,7 +88,7 @@ class Lines {
   }
 }
 
-/** @typedef {{keepsSpaces?: boolean, isInCode?: boolean, style?: Style, plain?: string}} Place `plain` is the clipboard's plain text. */
+/** @typedef {{keepsSpaces?: boolean, isInCode?: boolean, isInCell?: boolean, style?: Style, plain?: string}} Place `plain` is the clipboard's plain text. */
 
 /** @type {(text: string) => string} */
 const inOneLine = (text) => text.replace(/\s+/g, " ").trim();
@@ -124,8 +132,9 @@ function write(node, lines, outer) {
   const place = { ...outer, keepsSpaces, style: styleOf(node, outer.style) };
 
   if (node.matches("br")) return keepsSpaces ? lines.addExact("\n") : lines.breakLine();
-  if (node instanceof HTMLImageElement) return lines.addWords(emojiOf(node));
+  if (node instanceof HTMLImageElement) return lines.addWords(place.isInCell ? pictureInCell(node) : emojiOf(node));
   if (node instanceof HTMLLIElement) return lines.addBlock(itemText(node, place));
+  if (node.matches("blockquote") && !place.isInCode) return lines.addQuote(textIn(node, place));
   const table = node instanceof HTMLTableElement && tableText(node);
   if (table) return lines.addBlock(table);
   const code = node.matches("pre") && !place.isInCode && codeText(node);
@@ -151,6 +160,12 @@ function emojiOf({ alt }) {
 }
 
 /**
+ * In a table, a picture is a value, such as a tick.
+ * @type {(picture: HTMLImageElement) => string}
+ */
+const pictureInCell = ({ alt, title }) => alt || title || "[picture]";
+
+/**
  * Returns where a link leads, if that is a web page or a mailbox.
  * @type {(element: Element) => string}
  */
@@ -171,8 +186,7 @@ function showsAddress(link, address) {
 /** @type {(item: HTMLLIElement, place: Place) => string} */
 function itemText(item, place) {
   const text = checkboxOf(item) + textIn(item, place);
-  const hasMarker = /^([•◦]|\d+[.)]|[a-z]\)) /.test(text);
-  if (!text || hasMarker) return text;
+  if (!text || /^[•◦] /.test(text)) return text;
   const list = item.parentElement;
   // Some editors put an inner list beside its item, and not into it.
   let indent = "";
@@ -182,25 +196,28 @@ function itemText(item, place) {
 }
 
 /**
- * Returns a table's texts by row and column. A merged cell has its text in its first place.
+ * Returns a table's texts by row and column. A merged cell has its text in its first place, and each further line of a
+ * cell gets a row.
  * @type {(table: HTMLTableElement) => string[][]}
  */
 function gridOf(table) {
   /** @type {number[]} For each column, the first row that no merged cell covers. */
   const freeFrom = [];
-  return [...table.rows].map((row, y) => {
+  return [...table.rows].flatMap((row, y) => {
     /** @type {string[]} */
     const texts = [];
     for (const cell of row.cells) {
       while ((freeFrom[texts.length] ?? 0) > y) texts.push("");
       const start = texts.length;
-      const text = inOneLine(textIn(cell, { isInCode: true, style: styleOf(cell, styleOf(row)) }));
+      const text = textIn(cell, { isInCode: true, isInCell: true, style: styleOf(cell, styleOf(row)) });
       // Three backticks would end the block.
       texts.push(text.replace(/``(?=`)/g, "`` "));
       const end = Math.min(start + cell.colSpan, MAX_SPANNED_COLUMNS);
       for (let x = start; x < end; x++) freeFrom[x] = y + cell.rowSpan;
     }
-    return texts;
+    const cells = texts.map((text) => text.split("\n").map(inOneLine));
+    const height = Math.max(1, ...cells.map((lines) => lines.length));
+    return Array.from({ length: height }, (_, line) => cells.map((lines) => lines[line] ?? ""));
   });
 }
 
@@ -242,6 +259,9 @@ function tableText(table) {
   return [caption, `${FENCE}table`, ...shown, FENCE, links.toString()].filter(Boolean).join("\n");
 }
 
+/** @type {(body: HTMLElement) => boolean} */
+const hasColumns = (body) => [...body.querySelectorAll("table")].some(tableText);
+
 /** @type {(node: Text) => boolean} */
 function isEmphasised(node) {
   let style = PLAIN;
@@ -256,26 +276,26 @@ function isEmphasised(node) {
  * @type {(body: HTMLElement) => boolean}
  */
 function hasEmphasis(body) {
-  const isCode = [...body.querySelectorAll("div, pre")].some((block) => /monospace/.test(cssOf(block)));
   const prose = textNodesOf(body).filter((node) => !node.parentElement?.closest("pre"));
-  return !isCode && prose.some(isEmphasised) && !prose.every(isEmphasised);
+  return prose.some(isEmphasised) && !prose.every(isEmphasised);
 }
 
 /**
  * Returns nothing if the clipboard's plain text says as much, or if it is the safer one.
- * @type {(html: string, plain: string) => string}
+ * @type {(body: HTMLElement, plain: string) => string}
  */
-function documentText(html, plain) {
-  const body = shownPart(html);
+function documentText(body, plain) {
   // The names and times above this chat's messages are laid out by its style sheet.
   const isFromChat = body.querySelector(".line .head") !== null;
   if (isFromChat || differsFrom(body, plain)) return "";
+  const hadSpoken = removeSpoken(body);
   const hidesAddress = (/** @type {Element} */ link) => addressOf(link) && !showsAddress(link, addressOf(link));
   const hasLink = [...body.querySelectorAll("a")].some(hidesAddress);
   const hasList = body.querySelectorAll("li").length > 1;
-  const hasTable = [...body.querySelectorAll("table")].some(tableText);
   const hasMeaningfulStyle = [...body.querySelectorAll("*")].some(changesMeaning);
-  const isRich = hasLink || hasList || hasTable || hasMeaningfulStyle || hasEmphasis(body);
+  const hasQuote = body.querySelector("blockquote") !== null;
+  const isRich =
+    hadSpoken || hasLink || hasList || hasColumns(body) || hasQuote || hasMeaningfulStyle || hasEmphasis(body);
   const text = isRich ? textIn(body, { plain }) : "";
   return new Blob([text]).size > MAX_TEXT ? "" : text;
 }
@@ -294,15 +314,20 @@ export async function enrichPaste(input, { start, plain, html }) {
   const isAddress = /^https?:\/\/\S+$/.test(pasted.trim());
   const isTooLong = pasted.length > MAX_TEXT || html.length > MAX_HTML;
   if (!isInPlace || isInCode || isAddress || isTooLong) return;
-  const text = documentText(html, pasted);
+  const body = shownPart(html);
+  const typedBefore = input.value.slice(0, start);
+  const isArgument = /^\/[a-z]+ +$/i.test(typedBefore) && !pasted.trim().includes("\n");
+  const isWithinLine = /[^\n]$/.test(typedBefore);
+  const code = isArgument ? "" : asCode(pasted, isWithinLine);
+  const text = isAllCode(body) && !hasColumns(body) ? code : documentText(body, pasted);
   if (!text) return;
 
   const isList = /^(- |\d+\. |\(?\w{1,4}\) )/.test(text);
   const spaceBefore = pasted.startsWith(" ") && !isList ? " " : "";
   const spaceAfter = pasted.endsWith(" ") ? " " : "";
-  const needsOwnLine = (isList || text.startsWith(FENCE)) && start > 0 && input.value[start - 1] !== "\n";
+  const needsOwnLine = (isList || text.startsWith(FENCE) || text.startsWith("> ")) && isWithinLine;
   const before = needsOwnLine ? "\n" : spaceBefore;
-  const after = text.endsWith(FENCE) ? "\n" : spaceAfter;
+  const after = text.endsWith(FENCE) || /^> .*$(?!\n)/m.test(text) ? "\n" : spaceAfter;
   const typedSince = input.value.slice(end, input.selectionEnd);
   input.setSelectionRange(start, end + typedSince.length);
   // No other way of inserting text keeps the history of Undo.

@@ -11,7 +11,7 @@ import { exactWords } from "../notices.js";
 import { ContactNames } from "../people/names.js";
 import { roomLabel, roomTitle } from "../words.js";
 import { asTyped } from "./commands.js";
-import { hasSecret } from "./drafts.js";
+import { secrets } from "./secrets.js";
 
 /** @import { Input, Operations, Output, Partner, Post } from "../types.js" */
 /** @typedef {Operations["submit"]["takes"] & {thread?: string | undefined}} Item `thread` is the one in whose input it was typed. */
@@ -152,6 +152,8 @@ export class Outbox {
     this.#chat = chat;
     this.#browser = new Remembered(me);
     this.#items = storedItems(this.#tab, "outbox");
+    for (const item of [...this.#items, ...storedItems(this.#browser, "unsent")]) secrets.noteStored(textOf(item));
+    secrets.addEventListener("change", () => this.#changed());
     window.addEventListener("beforeunload", (event) => {
       if (this.#items.length > 0) event.preventDefault();
     });
@@ -215,7 +217,8 @@ export class Outbox {
 
   #changed() {
     // An empty line takes the place of a secret. After a reload it fails, and so holds back what follows.
-    const stored = this.#items.map((item) => (hasSecret(textOf(item)) ? { ...item, input: { line: "" } } : item));
+    const isClear = (/** @type {Item} */ item) => secrets.verdict(item.room ?? null, textOf(item)) === "clear";
+    const stored = this.#items.map((item) => (isClear(item) ? item : { ...item, input: { line: "" } }));
     this.#tab.set("outbox", JSON.stringify(stored));
     // The first one holds up the others.
     const [first, ...later] = this.#items.filter(textOf);

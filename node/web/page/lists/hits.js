@@ -37,6 +37,9 @@ function excerpt({ line, matches = [] }) {
   return [...parts, ...markup(text.slice(at, limit), null, line.mentions), text.length > limit ? "…" : ""];
 }
 
+/** @type {(entry: ListedHit) => string | undefined} */
+const matchedText = ({ line, matches: [first] = [] }) => first && textOf(line).slice(...first);
+
 /** @type {(entry: ListedHit, go: () => unknown, place: string | false) => HTMLElement} */
 export function renderHit(entry, go, place) {
   const { line } = entry;
@@ -84,7 +87,11 @@ export async function showHits(chat, { title, room, empty, takes }, load) {
     update(list, pages, () => {
       const shown = hits().filter(({ line }) => !line.muted && !line.deleted);
       const rows = shown.map((hit) =>
-        renderHit(hit, () => chat.jump(hit.room, hit.line.key, showAgain), !room && roomLabel(hit.room)),
+        renderHit(
+          hit,
+          () => chat.jump(hit.room, hit.line.key, showAgain, matchedText(hit)),
+          !room && roomLabel(hit.room),
+        ),
       );
       if (pages[0]?.indexing)
         rows.unshift(h("p", { class: "banner" }, "Some older messages cannot be searched yet. Try again in a moment."));

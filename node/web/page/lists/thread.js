@@ -127,9 +127,10 @@ class ThreadView {
     };
     const isEditable = (/** @type {Row} */ { line }) => isBy(line, chat.me) && !line.deleted && !line.earlier;
     const lastOwn = () => this.#viewport.visible.findLast(isEditable)?.line;
-    const composer = new Composer(form, chat.drafts, { send, lastOwn }, { thread, signal });
+    const composer = new Composer(form, chat, { send, lastOwn }, { thread, signal });
     composer.open(chat.room);
     chat.drafts.addEventListener("returned", () => composer.showDraft(), { signal });
+    signal.addEventListener("abort", () => chat.rescueReplies());
     return composer;
   }
 
@@ -223,7 +224,6 @@ class ThreadView {
 
   /** @param {string} key */
   #showFound(key) {
-    this.#marks?.jumpedTo(key);
     this.#found = key;
     this.#draw();
     this.#scrollTo(key, this.#log.clientHeight / 3);

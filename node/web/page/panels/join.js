@@ -1,6 +1,6 @@
 // The one dialog for joining or creating a room.
 
-import { hasSecret } from "../composer/drafts.js";
+import { mayHaveSecret } from "../composer/secrets.js";
 import { call, tryLater } from "../connection.js";
 import { openDialog } from "../dialogs.js";
 import { attempt, button, h, sleep, update } from "../dom.js";
@@ -34,7 +34,7 @@ const asName = (text) => text.toLowerCase().replace(/^#/, "");
  */
 function fixedPlan(text) {
   const join = { label: "Join", note: "", fields: [] };
-  if (text.includes("~") || hasSecret(text)) return { ...join, button: { do: "accept", invitation: text } };
+  if (text.includes("~") || mayHaveSecret(text)) return { ...join, button: { do: "accept", invitation: text } };
   const name = asName(text);
   if (/^(p|dm)\//.test(name)) return { ...join, button: { do: "join_by_name", name } };
   const team = findTeam(teamNameOf(name));

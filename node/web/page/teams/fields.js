@@ -1,6 +1,6 @@
 // The forms and rows of the teams' dialogs.
 
-import { hasSecret } from "../composer/drafts.js";
+import { mayHaveSecret } from "../composer/secrets.js";
 import { attempt, h } from "../dom.js";
 import { fullLabel, privateRooms } from "../words.js";
 import { teamNameOf, teams } from "./list.js";
@@ -64,7 +64,7 @@ export function nameField(label) {
   const preview = h("small");
   const name = () => plainName(input.value);
   input.addEventListener("input", () => {
-    if (hasSecret(input.value)) input.setCustomValidity("This looks like an invitation, not a name.");
+    if (mayHaveSecret(input.value)) input.setCustomValidity("This looks like an invitation, not a name.");
     else input.setCustomValidity(name() ? "" : "A name needs a letter or a digit.");
     preview.textContent = input.validity.valid && name() !== input.value ? `It will be called ${name()}.` : "";
   });

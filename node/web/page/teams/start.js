@@ -1,6 +1,6 @@
 // Creating a team, and joining one.
 
-import { hasSecret } from "../composer/drafts.js";
+import { mayHaveSecret } from "../composer/secrets.js";
 import { h } from "../dom.js";
 import { ensureName } from "../panels/account.js";
 import { CommandDialog } from "./command-dialog.js";
@@ -43,7 +43,7 @@ export async function showStart(chat) {
   const invitation = textInput({ required: true });
   // The program would take any other text for a person's name.
   const join = async () => {
-    if (hasSecret(invitation.value)) {
+    if (mayHaveSecret(invitation.value)) {
       await dialog.run({ do: "accept", invitation: invitation.value.trim() }, JOINING);
     } else {
       dialog.tell(["This is not an invitation. Ask an admin of the team for one, and paste all of it."], {

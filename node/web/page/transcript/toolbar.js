@@ -2,8 +2,9 @@
 
 import { call, tryLater } from "../connection.js";
 import { button, h, svg } from "../dom.js";
-import { copyLink } from "../links.js";
+import { copyLink, copyText } from "../links.js";
 import { openMenu } from "../menu.js";
+import { textOf } from "../sender.js";
 import { findTeam, isAdmin, teamNameOf, whyReadOnly } from "../teams/list.js";
 import { toggleReaction } from "./reactions.js";
 
@@ -52,8 +53,10 @@ async function showMenu(line, reader, anchor, row) {
   const mayModerate = await isByOwnGuest(line, reader).catch(tryLater);
   const moderate = async () => (await import("../panels/moderation.js")).askToDeleteOne(reader.room, line);
   const showReactors = async () => (await import("./reactors.js")).showReactors(line, reader);
+  const text = line.file?.caption ?? textOf(line);
   openMenu("Message", anchor, [
     isOwn && !line.earlier && ["Edit", () => reader.compose("edit", line)],
+    text !== "" && ["Copy text", () => copyText(text)],
     ["Copy link", () => copyLink(line.key)],
     reader.hasInbox && ["Mark as unread", () => reader.markUnread(line)],
     [line.pinned ? "Unpin" : "Pin", () => reader.post({ do: "pin", to: line.key, pinned: !line.pinned })],

@@ -9,6 +9,7 @@ import { byId, timeFormat } from "../dom.js";
 import { redrawAroundMedia } from "../files/media.js";
 import { isBy } from "../sender.js";
 import { isGroup, roomLabel, roomTitle } from "../words.js";
+import { CatchUp } from "./catch-up.js";
 import { Folding, mayBeLong } from "./folding.js";
 import { isFor, lateness, renderLine } from "./line.js";
 import { Selection } from "./selection.js";
@@ -21,16 +22,16 @@ import { Viewport } from "./viewport.js";
 /** @import { Row } from "./viewport.js" */
 /** @typedef {{added: Line[], changed: Line[]}} NewLines */
 /** @typedef {{lines: Line[], hasStart: boolean, hasEnd: boolean}} LineRange */
-/** @typedef {{line: string} | "unread" | "newest" | null} LoadTarget With null, the reader stays in place. */
+/** @typedef {{line: string, text?: string | undefined} | "unread" | "newest" | null} LoadTarget With null, the reader stays in place. */
 
 /** It is before all lines. As a reading position, it means that nothing was read yet. */
 const FIRST_KEY = "0".repeat(80);
+/** How many digits at the start of a key are its time. */
+const TIME_DIGITS = 16;
 const MIN_ROWS = 100;
 const MAX_ROWS = 300;
 /** In pixels. */
 const MIN_ROW_HEIGHT = 24;
-/** A room that was never read opens at its end if it has more lines than this. */
-const LONG_HISTORY = 1000;
 /** How near to an end of the window more is loaded, in pixels. */
 const NEAR = 900;
 /** How long new lines gather, so that typing stays fluid in a busy room. */
@@ -62,6 +63,9 @@ export class Transcript {
   #reader;
   #position;
   #isWatched;
+  #catchUp;
+  /** Whether the reading position was moved from the start of the room to the first missed line, past its history. */
+  #skipsHistory = false;
   /** @type {Line[]} The window. Not every line has a row. */
   #lines = [];
   /** @type {Row[]} */
@@ -93,22 +97,25 @@ export class Transcript {
   /**
    * @param {Reader} reader
    * @param {Promise<Position | undefined>} position
-   * @param {() => boolean} isWatched Whether the user can be taken to see it.
+   * @param {{isWatched: () => boolean, isSyncing: () => boolean}} facts Whether the user can be taken to see it, and
+   *   whether its room is catching up.
    */
-  constructor(reader, position, isWatched) {
+  constructor(reader, position, { isWatched, isSyncing }) {
+    this.#catchUp = new CatchUp(isSyncing);
     this.#isWatched = isWatched;
     this.#reader = reader;
     this.#threads = new ThreadRows(reader);
     this.#position = position.then((known) => {
       this.#read = known?.read ?? "";
-      const isHistory = this.#read === FIRST_KEY && (known?.unread ?? 0) > LONG_HISTORY;
-      this.#target ??= known?.unread && !isHistory ? "unread" : "newest";
+      this.#target ??= known?.unread && !known.is_history ? "unread" : "newest";
     });
     const { signal } = this.#closed;
     this.#selection = new Selection(this.#log, { rows: () => this.#rows, viewport: this.#viewport, reader, signal });
     this.#log.replaceChildren();
     this.#log.dataset.start = "";
     this.#log.addEventListener("scroll", () => this.#scrolled(), { signal });
+    for (const input of ["wheel", "touchmove", "pointerdown", "keydown"])
+      this.#log.addEventListener(input, () => this.#catchUp.releaseView(), { signal, passive: true });
     this.#sizes.observe(this.#log);
     this.#schedule(0);
   }
@@ -152,8 +159,8 @@ export class Transcript {
   }
 
   /**
-   * Takes the lines on the screen as read, and returns the reading position. Returns nothing while the reader is away, or
-   * has jumped over unread lines.
+   * Takes the lines on the screen as read, and returns the reading position. Returns nothing while the reader is away or
+   * has jumped over unread lines, and during a catch-up.
    * @param {string} read How far the room is read, as far as the program knows.
    * @param {boolean} hasMark A mark as unread ends only at the position from before it, which may be an own line.
    */
@@ -161,7 +168,7 @@ export class Transcript {
     if (read > this.#read) this.#read = read;
     if (this.#hasJumped && (this.#target || this.hasSkipped)) return undefined;
     this.#hasJumped = false;
-    if (!this.#isWatched()) return undefined;
+    if (!this.#isWatched() || this.#catchUp.isHolding || this.#target) return undefined;
     const lastSeen = this.isAtEnd ? this.#lines.at(-1) : this.#viewport.lastWhole?.line;
     const seen = hasMark ? lastSeen?.key : this.#beforeOwnLines(lastSeen?.key ?? "");
     if (seen && seen > this.#read) this.#read = seen;
@@ -206,6 +213,26 @@ export class Transcript {
     if (this.#lines.some((line) => line.folded)) this.#show(this.#lines, { stopsAtUnread: !this.#isWatched() });
   }
 
+  /**
+   * Goes to the first unread line, since missed lines are about to arrive. A reader who is elsewhere stays there.
+   * @param {string} first
+   */
+  async expectMissed(first) {
+    await this.#position;
+    const hasPassedThem = first <= this.#read && !this.#skipsHistory;
+    if (hasPassedThem) return;
+    if (this.#viewport.isFollowing) this.#catchUp.takeView();
+    this.#catchUp.noteMissed();
+    if (!this.#catchUp.isHolding) return;
+    const beforeFirst = first.slice(0, TIME_DIGITS).padEnd(FIRST_KEY.length, "0");
+    if (this.#read <= FIRST_KEY || beforeFirst < this.#read) {
+      this.#skipsHistory = true;
+      this.#read = beforeFirst;
+    }
+    this.#target = "unread";
+    this.reload();
+  }
+
   jumpToUnread() {
     this.#hasJumped = true;
     this.#target = "unread";
@@ -234,16 +261,22 @@ export class Transcript {
     this.reload();
   }
 
-  /** @param {string} key */
-  jump(key) {
+  /**
+   * Goes to a line, and in a long one to `text`.
+   * @type {(key: string, text?: string) => void}
+   */
+  jump(key, text) {
     this.#hasJumped = true;
+    this.#catchUp.releaseView();
     this.#viewport.isFollowing = false;
-    this.#target = { line: key };
+    this.#target = { line: key, text };
     this.reload();
   }
 
   jumpToNewest() {
     this.#hasJumped = false;
+    this.#skipsHistory = false;
+    this.#catchUp.releaseView();
     this.#viewport.isFollowing = true;
     if (this.#hasEnd && !this.#isStale) {
       this.#viewport.resized();
@@ -322,9 +355,15 @@ export class Transcript {
     return { lines: [...lines, ...replies].sort(byKey), more };
   }
 
+  /** Whether the screen stays at the first unread line. A newcomer is not sent to the start of the history. */
+  get #holdsView() {
+    return this.#catchUp.isHolding && this.#read > FIRST_KEY;
+  }
+
   /** @returns {LoadTarget} */
   #nextTarget() {
     if (this.#target) return this.#target;
+    if (this.#holdsView) return "unread";
     if (!this.#viewport.isFollowing) return null;
     const isAway = !this.#isWatched() && this.#read > FIRST_KEY;
     return isAway ? "unread" : "newest";
@@ -342,7 +381,7 @@ export class Transcript {
 
   async #loadAnew() {
     const target = this.#nextTarget();
-    const wanted = typeof target === "object" ? target?.line : undefined;
+    const { line: wanted, text } = typeof target === "object" && target ? target : {};
     const around = this.#keyOf(target);
     this.#isStale = false;
     const older = await this.#load({ before: around || undefined });
@@ -364,22 +403,23 @@ export class Transcript {
     if (goesToNewest && !this.#isWatched()) this.#read = lines.at(-1)?.key ?? this.#read;
     this.#show(lines, { stopsAtUnread: target === "unread" && !!around });
     const row = wanted && this.#rows.find(({ line }) => line.key === wanted || line.file?.key === wanted);
-    if (row) this.#showFound(row);
+    if (row) this.#showFound(row, text);
     else if (wanted) this.#scrolled();
   }
 
-  /** @param {Row} row */
-  #showFound(row) {
+  /** @type {(row: Row, text: string | undefined) => void} */
+  #showFound(row, text) {
     this.#folding.measure(row);
     if (row.element.querySelector(".cut")) this.#folding.unfold(row);
-    const distance = Math.max(0, this.#log.clientHeight - row.element.offsetHeight) / 2;
-    this.#viewport.show(row.element, this.#hasEnd, distance);
+    this.#viewport.showFound(row.element, this.#hasEnd, text);
     row.element.focus({ preventScroll: true });
     this.#showWayBack();
   }
 
   #applyPushes() {
     if (this.#pushes.length === 0) return;
+    // The new lines may come before those on the screen, and before the window.
+    if (this.#holdsView && this.#pushes.some(({ added }) => added.length > 0)) this.#isStale = true;
     const lines = new Map(this.#lines.map((line) => [line.key, line]));
     const range = { lines: this.#lines, hasStart: this.#hasStart, hasEnd: this.#hasEnd };
     for (const { added, changed } of this.#pushes.splice(0)) {
@@ -394,7 +434,7 @@ export class Transcript {
       }
     }
     const sorted = [...lines.values()].sort(byKey);
-    this.#show(sorted, { stopsAtUnread: !this.#isWatched() });
+    this.#show(sorted, { stopsAtUnread: !this.#isWatched() || this.#holdsView });
   }
 
   /**

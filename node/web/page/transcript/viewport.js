@@ -8,6 +8,23 @@ const CONTEXT = 64;
 /** Within this many pixels of the end, the reader counts as being there. */
 const END_TOLERANCE = 8;
 
+/**
+ * Returns how far below the top of an element a text first stands in it, or 0 if it does not.
+ * @type {(element: HTMLElement, text: string) => number}
+ */
+function depthOf(element, text) {
+  const nodes = document.createTreeWalker(element.querySelector(".text") ?? element, NodeFilter.SHOW_TEXT);
+  for (let node = nodes.nextNode(); node; node = nodes.nextNode()) {
+    const at = node.textContent?.indexOf(text) ?? -1;
+    if (at < 0) continue;
+    const range = new Range();
+    range.setStart(node, at);
+    range.setEnd(node, at + text.length);
+    return range.getBoundingClientRect().top - element.getBoundingClientRect().top;
+  }
+  return 0;
+}
+
 export class Viewport {
   /** Whether the end stays in view. */
   isFollowing = true;
@@ -100,6 +117,17 @@ export class Viewport {
     this.#log.scrollTop = element.offsetTop - distance;
     this.isFollowing = hasEnd && this.below < END_TOLERANCE;
     this.#moveBy(0);
+  }
+
+  /**
+   * Scrolls a row to the middle. Of one that is higher than the screen, it shows the part with `text`.
+   * @type {(element: HTMLElement, hasEnd: boolean, text?: string) => void}
+   */
+  showFound(element, hasEnd, text) {
+    const spare = this.#log.clientHeight - element.offsetHeight;
+    const depth = text && spare < 0 ? depthOf(element, text) : 0;
+    const distance = spare < 0 ? Math.min(0, this.#log.clientHeight / 2 - depth) : spare / 2;
+    this.show(element, hasEnd, distance);
   }
 
   /**

@@ -80,12 +80,4 @@ mention: card.mention.map(|mention| Line::new(&mention, self.user.audience())),
         }
         Ok(())
     }
-
-    #[operation("threads-read", Idempotent, page = Owner)]
-    fn read_threads(&self, room: RoomName) {
-        if self.web.node.capabilities().thread_marks {
-            self.web.node.read_threads(room).await?;
-        }
-        Ok(())
-    }
 }

@@ -13,8 +13,10 @@ const CELLS: &str = r#"<style>a.comment-indicator:hover + comment { display:bloc
     <table><tr><td><a class="comment-indicator"></a><comment>too much</comment>Ann</td>
     <td>900<span class="aside">9</span></td></tr></table>"#;
 
+const PICTURES: &str = "```table\ntea  | Yes\nmilk | [picture]\n```\n";
+
 /// The clipboard's plain text, its HTML, and what the input gets.
-const CASES: [(&str, &str, &str); 13] = [
+const CASES: [(&str, &str, &str); 22] = [
     ("Ann\t900", CELLS, "```table\nAnn | 900\n```\n"),
     // Hidden in a way that only a browser would see.
     ("a\tb", "<table><tr><td>a<td>b<span style='font-size:0'>secret</span></table>", "a\tb"),
@@ -36,8 +38,17 @@ const CASES: [(&str, &str, &str); 13] = [
     (
         "let a",
         "<div style='font-family:Consolas, monospace'><span style='font-weight:bold'>let</span> a</div>",
-        "let a",
+        "```\nlet a\n```\n",
     ),
+    ("//go:build\n* :100:", "<pre>//go:build\n* :100:</pre>", "```\n//go:build\n* :100:\n```\n"),
+    ("_x_\n_y_", "<p style='font-family:Courier New'>_x_<br>_y_</p>", "```\n_x_\n_y_\n```\n"),
+    ("```\na\n```", "<pre>```\na\n```</pre>", "````\n```\na\n```\n````\n"),
+    ("/join rust", "<pre>/join rust</pre>", "/join rust"),
+    ("a\t1\n200", "<table><tr><td>a<td>1<br>200</table>", "```table\na | 1\n  | 200\n```\n"),
+    ("3. März\n9. Mai", "<ul><li>3. März<li>9. Mai</ul>", "- 3. März\n- 9. Mai"),
+    ("tea\t\nmilk\t", "<table><tr><td>tea<td><img alt=Yes><tr><td>milk<td><img></table>", PICTURES),
+    ("never\nI doubt it", "<blockquote>never</blockquote><p>I doubt it</p>", "> never\n\nI doubt it"),
+    ("Save opens a window", "Save <span style='clip: rect(0px, 0px, 0px, 0px)'>opens a window</span>", "Save"),
     ("  a) tea\n  b) milk", "<ol type='a'><li>tea<li>milk</ol>", "a) tea\nb) milk"),
     ("tea\nmilk", "<ol style='list-style-type:upper-roman' start=4><li>tea<li>milk</ol>", "IV. tea\nV. milk"),
     ("tea\nmilk", "<ol><li>tea<li value=7>milk</ol>", "1. tea\n7. milk"),
@@ -74,4 +85,28 @@ fn paste_has_what_the_document_showed_and_no_more() {
     bob.say("ask in #general please");
     ann.wait_visible(".text a");
     ann.expect_with("sending.copiedFromChat", json!(["please"]), "ask in #general please");
+}
+
+#[test]
+#[ignore = "slow"]
+fn pasted_code_arrives_and_is_copied_as_it_was_written() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let server = Server::on_loopback(machine.chat("ann"));
+    let bob = machine.chat("bob").room("general").start();
+    let mut ann = Browser::open(&machine, &server.url, DESKTOP);
+    ann.wait_room("general");
+    let code = "//go:build linux\nsteps:\n  - name: build\n  - run: `make` :100:\n\t_x_";
+    ann.run_with("sending.pasted", json!([code, format!("<pre>{code}</pre>")]));
+    ann.click("Send");
+    bob.wait_text(&format!("```\n{code}\n```"));
+    ann.expect_with("common.textOf", json!(["#log pre"]), code);
+
+    let plain = code.replace("go:build", "plain").replace('`', "");
+    ann.fill("#text", &plain);
+    ann.click("Send");
+    bob.wait_text(&plain);
+    ann.expect_with("sending.copiedByMenu", json!(["//plain"]), plain);
 }

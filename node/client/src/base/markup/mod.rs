@@ -103,7 +103,10 @@ fn has_list(text: &str) -> bool {
 /// Splits a text into what stands before, within and after its first pair of fences.
 fn fenced(text: &str) -> Option<(&str, &str, &str)> {
     let (before, rest) = text.split_once(FENCE)?;
-    let (code, after) = rest.trim_start_matches('`').split_once(FENCE)?;
+    let content = rest.trim_start_matches('`');
+    // Only a fence as long as the first one ends the block, if there is one. So code can have fences in it.
+    let opening = "`".repeat(FENCE.len() + rest.len() - content.len());
+    let (code, after) = content.split_once(&opening).or_else(|| content.split_once(FENCE))?;
     (!code.trim().is_empty()).then(|| (before, code, after.trim_start_matches('`')))
 }
 

@@ -420,12 +420,13 @@ impl ParsedLine {
     }
 }
 
-/// Like [`read`], for the full-screen chat: `// comment` keeps both of its slashes.
+/// Like [`read`], for the full-screen chat: `// comment` keeps both of its slashes, as does a text of several lines.
 ///
 /// Line mode cannot make this exception, because there `// text` is how a script escapes `/ text`.
 pub fn read_typed(line: String) -> ParsedLine {
-    let is_comment = line.starts_with("//") && line.trim_start_matches('/').starts_with([' ', '\t', '!']);
-    if is_comment { ParsedLine::Text(line) } else { read(line) }
+    let is_comment = line.trim_start_matches('/').starts_with([' ', '\t', '!']);
+    let may_be_code = is_comment || line.contains('\n');
+    if line.starts_with("//") && may_be_code { ParsedLine::Text(line) } else { read(line) }
 }
 
 /// Parses a line. One that starts with a slash is a command, unless it looks like a path. Two slashes stand for one.
@@ -462,7 +463,12 @@ fn parse(text: &str) -> Result<Command, Problem> {
     let name = format!("/{}", word.to_ascii_lowercase());
     let Some(slash) = Slash::named(&name) else {
         let explained = EXPLAINED.iter().find(|(known, _)| *known == name);
-        let advice = explained.map_or("/help lists them, and // starts a message with a slash", |(_, advice)| advice);
+        let usual_advice = if text.contains('\n') {
+            "/help lists them; to send this as a message, put ``` before and after it"
+        } else {
+            "/help lists them, and // starts a message with a slash"
+        };
+        let advice = explained.map_or(usual_advice, |(_, advice)| advice);
         let message = format!("there is no command {name}; {advice}");
         return Err(Problem::new("unknown-command", message));
     };
@@ -554,6 +560,7 @@ mod tests {
             ("/usr/bin is full", text("/usr/bin is full")),
             ("/swap.img", text("/swap.img")),
             ("// comment", text("// comment")),
+            ("//go:build linux\npackage a", text("//go:build linux\npackage a")),
             ("/// comment", text("/// comment")),
             ("/* comment */", text("/* comment */")),
             ("/ is full", text("/ is full")),

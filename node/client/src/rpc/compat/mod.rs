@@ -141,6 +141,7 @@ impl Watcher {
             return None;
         }
         let is_of_inbox = matches!(update, Update::Notification { .. } | Update::Inbox { .. } | Update::Thread { .. })
+            || matches!(update, Update::Missed { .. } | Update::State(StateChange::Seen { .. }))
             || matches!(
                 update,
                 Update::State(StateChange::Notify { .. } | StateChange::Unread { .. } | StateChange::InboxRead { .. })

@@ -19,7 +19,7 @@ enum KeyRole {
 }
 
 /// Where requests have a key, or a list of keys.
-const KEY_FIELDS: [(&[&str], KeyRole); 20] = [
+const KEY_FIELDS: [(&[&str], KeyRole); 21] = [
     (&["key"], KeyRole::Message),
     (&["to"], KeyRole::Message),
     (&["post", "to"], KeyRole::Message),
@@ -38,6 +38,7 @@ const KEY_FIELDS: [(&[&str], KeyRole); 20] = [
     (&["page", "after"], KeyRole::Place),
     (&["query", "before"], KeyRole::Place),
     (&["change", "read", "up_to"], KeyRole::Place),
+    (&["change", "seen", "up_to"], KeyRole::Place),
     (&["change", "inbox_read", "up_to"], KeyRole::Place),
     (&["change", "unread", "from"], KeyRole::Place),
 ];

@@ -99,6 +99,11 @@ operations! {
         Ok(self.node.inbox().mark_all_read().await?)
     }
 
+    #[operation("room-read", Once, page = Owner)]
+    fn mark_room_read(&self, room: RoomName) {
+        Ok(self.node.inbox().mark_room_read(&room).await?)
+    }
+
     /// Returns whether the caller is the first to notify of a message: on the desktop, or by this command.
     #[operation("claim-notification", Idempotent, answer = "first")]
     fn claim_notification(&self, key: Key, command: Option<String>) -> bool {
