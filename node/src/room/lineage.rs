@@ -247,10 +247,13 @@ impl super::Room {
 
     /// Whether the user may know the room from another device, or from before its history was lost.
     fn may_have_joined_earlier(&self) -> bool {
-        let devices = self.shared.account().devices.list(crate::util::time::now_ms());
         let position = self.shared.state.read().state.read(self.name());
         let has_read_before = position.is_some_and(|read| read > Key::MIN);
-        devices.len() > 1 || has_read_before
+        self.has_other_devices() || has_read_before
+    }
+
+    pub(crate) fn has_other_devices(&self) -> bool {
+        self.shared.account().devices.list(crate::util::time::now_ms()).len() > 1
     }
 }
 

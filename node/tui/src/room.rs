@@ -229,6 +229,12 @@ impl RoomView {
         }
     }
 
+    /// Lets the room open at its first unread line, wherever the user has left it.
+    pub(super) fn forget_view(&mut self) {
+        self.close_thread();
+        self.transcript.follow_newest();
+    }
+
     fn seek_unread(&mut self) {
         if !self.seeks_unread || !self.transcript.is_loaded() {
             return;

@@ -127,18 +127,12 @@ fn missed_messages_are_new_and_not_late_after_a_greeting() {
     enter(&ann, "good morning");
     ann.wait_text("│ good morning");
     bob.restart();
-    let caught_up = wait_texts(&ann, &["missed 60.", "good morning", "in sync"]);
-    assert!(!caught_up.contains("late") && !caught_up.contains("earlier"), "{caught_up}");
-
-    // The newest messages come first.
-    let has_first_missed = |screen: &Screen| screen.contains("─ new ─") && screen.contains("missed 1.");
-    bob.wait_text("good morning");
-    eventually("Alt-A leads to the first missed message", || {
-        ann.key(Key::Alt('a'));
-        has_first_missed(&ann.wait_text("─ new ─"))
-    });
-    let screen = ann.wait("the first missed message", has_first_missed);
+    let screen = wait_texts(&ann, &["─ new ─", "missed 1.", "in sync"]);
     let (_, divider) = screen.find("─ new ─").unwrap();
     assert!(screen.row(divider + 1).ends_with("missed 1."), "{screen}");
     assert!(!screen.contains("late"), "{screen}");
+
+    ann.key(Key::Escape);
+    let newest = wait_texts(&ann, &["missed 60.", "good morning"]);
+    assert!(!newest.contains("late") && !newest.contains("earlier"), "{newest}");
 }

@@ -121,7 +121,7 @@ fn messages_received_by_the_service_count_as_unread() {
     let ann = sit(launch(), SIZE);
     ann.wait_text("2 rust 600@1");
     ann.key(Key::Alt('a'));
+    wait_texts(&ann, &["─ new ─", "ann: where are you?", "2 rust 580"]);
+    ann.key(Key::Escape);
     ann.wait_text("│ line 600.");
-    ann.key(Key::Alt('a'));
-    wait_texts(&ann, &["─ new ─", "│ before", "ann: where are you?"]);
 }

@@ -48,6 +48,23 @@ fn missed_messages_stop_the_screen_and_writing_reads_no_mention() {
 }
 
 #[test]
+fn missed_replies_do_not_flash_by() {
+    let machine = Machine::loopback();
+    let (ann, bob) = greeted(&machine, machine.chat("ann").room("general"));
+    bob.send("/offline");
+    ann.wait("Bob gone", |screen| bar(screen).contains("alone"));
+    for number in 1..=40 {
+        bob.say_and_wait(&format!("@ann {number}."));
+    }
+    bob.send("/online");
+    wait_texts(&ann, &["─ new ─", "@ann 1.", "in sync"]);
+    ann.wait("each mention is on the screen or in the inbox", |screen| {
+        let shown = screen.rows().iter().filter(|row| row.contains("┃ @ann")).count();
+        bar(screen).contains(&format!("inbox {} ", 40 - shown))
+    });
+}
+
+#[test]
 fn room_opens_at_its_first_unread_message() {
     let machine = Machine::loopback();
     let (mut ann, bob) = greeted(&machine, machine.chat("ann").room("general").room("rust"));
@@ -62,7 +79,7 @@ fn room_opens_at_its_first_unread_message() {
     wait_gone(&ann, " 81@1");
 
     stop(&mut ann);
-    let ann = sit(machine.chat("ann").room("general"), SIZE);
+    let ann = Terminal::start(machine.chat("ann").room("general"), SIZE);
     let screen = wait_texts(&ann, &["─ new ─", "news 25.", "inbox 1"]);
     assert!(!screen.contains("news 81."), "{screen}");
 }

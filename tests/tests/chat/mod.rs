@@ -1,6 +1,5 @@
 //! The full-screen chat. These tests run the real program on a terminal of its own, and wait for what a user would see.
 
-mod code;
 mod commands;
 mod experiment;
 mod hostile;

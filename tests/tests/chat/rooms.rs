@@ -61,6 +61,8 @@ fn a_click_goes_to_a_room_and_selects_a_message() {
     let (column, row) = screen.find("rust").expect("the list of rooms");
     ann.click(column, row);
     wait_room(&ann, "rust");
+    ann.wait_text("│ line 1.");
+    ann.key(Key::Escape);
     ann.wait_text("│ line 60.");
 
     ann.wheel(-3, 40, 10);

@@ -35,7 +35,7 @@ fn everything_stays_visible_and_in_its_place() {
         bob.say(&format!("line {number}"));
     }
     bob.say(TEXT);
-    ann.wait_text("so that it needs several rows");
+    ann.wait_text("it needs several rows");
     ann.type_text("half a");
     let before = resized(&ann, 80, 24);
 

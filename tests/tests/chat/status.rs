@@ -3,7 +3,7 @@
 use std::net::{Ipv4Addr, SocketAddr};
 
 use distchat_tests::{
-    Machine, Screen, TcpProxy,
+    Key, Machine, Screen, TcpProxy,
     helpers::screen::{SIZE, bar, enter, sit, transcript, wait_company, wait_texts, write_down},
     skip,
 };
@@ -52,7 +52,9 @@ fn status_bar_shows_sync_progress() {
     let held = caught_up(&screen).unwrap();
     assert!(held < LINES, "{held}");
     proxy.open();
-    ann.wait("all", |screen| screen.contains("│ line 6000.") && bar(screen).contains("2 online · in sync"));
+    ann.wait("all", |screen| bar(screen).contains("2 online · in sync"));
+    ann.key(Key::Escape);
+    ann.wait_text("│ line 6000.");
 }
 
 #[test]

@@ -35,8 +35,9 @@ async fn folded_replies_stay_on_one_card_until_their_thread_is_read() {
     let shown = other.reply(root, "shown").await;
     user.hear(&other).await;
     user.read(shown);
-    assert_eq!(cards(&user, false).await, ["0 shown"], "a single reply is read with the room");
+    assert_eq!(cards(&user, false).await, ["1 shown"], "the room's position reads no item");
     user.node.inbox().mark_seen(name, &[shown]).await.unwrap();
+    assert_eq!(cards(&user, false).await, ["0 shown"]);
 
     let first = other.reply(root, "first").await;
     let second = other.reply(first, "second").await;

@@ -58,6 +58,7 @@ fn lines_typed_ahead_follow_a_switch() {
 fn piped_lines_behind_a_failed_switch_reach_no_other_readers() {
     let machine = Machine::loopback();
     let ann = machine.chat("ann").options(["--linger", "0"]);
+    assert_eq!(ann.clone().room("general").run(b"for all\n").code, Some(0));
     private_room(&machine.chat("ann"), "team");
     let finished =
         ann.clone().room("p/team").run(b"/join p/taem\nfor the team\n/join p/board\nfor the board\n/me too\n");
@@ -70,7 +71,7 @@ fn piped_lines_behind_a_failed_switch_reach_no_other_readers() {
     }
     // A bot accepts whoever writes, and goes on. Only its exit code says that there was nobody.
     assert_eq!(ann.clone().room("general").run(b"/accept bob\n/accept\nfor all\n").code, Some(2));
-    assert_eq!(texts(&ann, "general"), ["for all"; 10]);
+    assert_eq!(texts(&ann, "general"), ["for all"; 11]);
 }
 
 #[test]

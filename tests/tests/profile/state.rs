@@ -73,7 +73,7 @@ fn scripts_name_stays_out_of_other_rooms() {
     let ann = sit(launch.clone().nick("Ann"), SIZE);
     let mut bot = launch.clone().room("builds").nick("bot").start();
     bot.ask("/join logs", "room");
-    assert_eq!(bot.say_and_wait("built").nick, "bot");
+    assert_eq!(bot.say_and_wait("built").nick, "Ann", "`--nick` renames no person");
     bot.send("/nick robot");
     bot.ask("/join alerts", "room");
     assert_eq!(bot.say_and_wait("failed").nick, "robot");

@@ -21,6 +21,8 @@ const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(10);
 const CONTACTS_TIMEOUT: Duration = Duration::from_millis(500);
 /// How long the rooms may take to say who has the messages.
 const RECEIPTS_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long the node may take to confirm the last messages after a signal.
+const SAVE_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long to wait for a slow reader after a signal has asked the program to end.
 const READER_TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -36,10 +38,10 @@ impl Session {
                 Some(code) => Err(Failure { message: String::new(), code }),
                 None => Ok(()),
             },
-            StopReason::Signal if self.outbox.has_posts() => {
-                Err(Failure::unexpected("distchat was stopped before it had saved all messages".to_owned()))
-            }
-            StopReason::Signal => Ok(()),
+            StopReason::Signal => match tokio::time::timeout(SAVE_TIMEOUT, self.outbox.finish_posts()).await {
+                Ok(true) => Ok(()),
+                _ => Err(Failure::unexpected("distchat was stopped before it had saved all messages".to_owned())),
+            },
             StopReason::Closed(closed) => closed.into_result(),
             StopReason::Failed(message) => Err(Failure::unexpected(message)),
         };

@@ -130,11 +130,6 @@ impl Outbox {
         self.commands > 0
     }
 
-    /// Whether a post is not known to be on disk yet.
-    pub fn has_posts(&self) -> bool {
-        self.started_posts > 0 || self.waiting.iter().any(|job| matches!(job, QueuedJob::Post { .. }))
-    }
-
     pub fn is_empty(&self) -> bool {
         self.waiting.is_empty() && self.is_idle() && self.transfers.is_empty()
     }
@@ -159,6 +154,20 @@ impl Outbox {
     pub fn discard_waiting(&mut self) {
         self.waiting.clear();
         self.commands = if self.command_runs { 1 } else { 0 };
+    }
+
+    /// Drops what has not been started, and waits for the posts that have. Returns whether all posts are on disk.
+    pub async fn finish_posts(&mut self) -> bool {
+        let mut are_saved = !self.waiting.iter().any(|job| matches!(job, QueuedJob::Post { .. }));
+        self.discard_waiting();
+        while self.started_posts > 0 {
+            match self.next().await {
+                Some(Finished::Post { result, .. }) => are_saved &= result.is_ok(),
+                Some(_) => {}
+                None => return false,
+            }
+        }
+        are_saved
     }
 
     /// Waits until the oldest post or command is done. Returns `None` if there is none. Cancel safe.

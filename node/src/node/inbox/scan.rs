@@ -436,8 +436,9 @@ impl Scan<'_> {
         // The reading position has passed the line's place before the line was there.
         let is_missed = is_late && !is_after_position;
         let at_ms = if is_late { arrived_ms } else { arrived_ms.min(key.time.millis()) };
-        // Nobody has to see each mention from before they came.
-        let is_passed_history = is_history && room_position.is_none_or(|position| key <= position);
+        // Nobody has to see each mention from before they came. But another device may still have it as unread.
+        let is_passed = room_position.is_none_or(|position| key <= position);
+        let is_passed_history = is_history && is_passed && !self.room.has_other_devices();
         let mark = if is_missed {
             Mark::Missed
         } else if is_passed_history {

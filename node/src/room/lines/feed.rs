@@ -30,6 +30,8 @@ pub(in crate::room) struct Feed {
     /// have none of these, and need no lookup.
     pub(in crate::room) newest_referred_key: Option<Key>,
     pub(in crate::room) late: LateLines,
+    /// When the room has started or last got a peer, in milliseconds since 1970. What was written before is not live.
+    pub(in crate::room) met_ms: u64,
 }
 
 /// The updates for the new messages of a commit.
@@ -102,7 +104,7 @@ impl Feed {
         // Only those who follow lines need quotes, reactions, and the changes of older lines.
         if shared.events.has_subscribers() {
             let forest = reader.complete(&self.view, &mut report.new.lines, &possible_targets, Detail::Full).await?;
-            report.first_missed = Box::pin(missed::first(reader, commit, &report.new.lines)).await?;
+            report.first_missed = Box::pin(missed::first(reader, commit, &report.new.lines, self.met_ms)).await?;
             let mut changed = targets(&messages, |role| role.has_target() && !role.is_line());
             add_replies(reader, &revised, &mut changed).await?;
             // A file in a thread may arrive after its reply.

@@ -9,14 +9,21 @@ use crate::{
     store::StoreError,
 };
 
-/// Returns the first missed one among the new lines of a commit, which are sorted.
+/// A catch-up also brings live lines that gossip has dropped. They count as missed only at this age.
+const STALE_MS: u64 = 60_000;
+
+/// Returns the first missed one among the new lines of a commit, which are sorted. `met_ms` is when the latest peer came.
 pub(super) async fn first(
     reader: &LineReader<'_>,
     commit: &Unannounced,
     lines: &[Line],
+    met_ms: u64,
 ) -> Result<Option<Key>, StoreError> {
     let LineReader { slot, shared, .. } = *reader;
-    if !commit.frontier.is_catching_up || lines.is_empty() {
+    let stale_ms = if commit.frontier.is_catching_up { commit.arrived_ms.saturating_sub(STALE_MS) } else { 0 };
+    let live_ms = met_ms.max(stale_ms);
+    let lines = &lines[..lines.partition_point(|line| line.key.time.millis() < live_ms)];
+    if lines.is_empty() {
         return Ok(None);
     }
     let Some(position) = shared.state.read().state.read(&slot.name) else { return Ok(None) };

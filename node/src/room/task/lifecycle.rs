@@ -34,6 +34,7 @@ use crate::{
         slot::{RoomCommand, RoomMailbox, Slot},
     },
     store::{Frontier, LoadedRoom},
+    util::time::now_ms,
 };
 
 impl RoomTask {
@@ -64,7 +65,7 @@ impl RoomTask {
             replica,
             commits,
             name_wait: NameWait::default(),
-            feed: Feed { view, newest_referred_key: None, late: LateLines::default() },
+            feed: Feed { view, newest_referred_key: None, late: LateLines::default(), met_ms: now_ms() },
             tickets: Tickets::default(),
             early_frames: EarlyFrames::default(),
             reads: FuturesUnordered::new(),

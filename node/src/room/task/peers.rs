@@ -10,6 +10,7 @@ use super::{RoomTask, early_frames::Frame, tickets::Waiter};
 use crate::{
     net::{NetInput, Offence, RequestError},
     room::{GreetPartner, RoomFailure},
+    util::time::now_ms,
 };
 
 impl RoomTask {
@@ -100,6 +101,7 @@ impl RoomTask {
         if self.slot.access.is_thinned {
             return Ok(());
         }
+        self.feed.met_ms = now_ms();
         match self.slot.access.partner() {
             Some(_) => self.greet(GreetPartner::IfNotEmpty).await,
             None => self.give_to_replica(Input::PeerUp(peer_of(peer))).await,

@@ -146,7 +146,7 @@ impl InboxView {
     }
 
     /// Counts what waits for the user. A contact request counts only if none of its messages does.
-    fn count(&self) -> usize {
+    pub(super) fn count(&self) -> usize {
         let unread = || self.cards().iter().filter(|card| card.unread > 0);
         let requests = self.content.requests.iter().filter(|request| unread().all(|card| card.room != request.room));
         self.content.messages.unread + requests.count() + self.content.invitations.len()
@@ -305,7 +305,9 @@ impl App {
         if room.is_marked_unread() || is_thread_marked {
             return;
         }
-        let concerning = room.active_transcript().on_screen().filter(|line| line.concern.is_some());
+        // An item stays in the inbox if its line no longer concerns the user, as after a change of name.
+        let has_items = self.inbox.cards().iter().any(|card| card.unread > 0 && card.room == room.name);
+        let concerning = room.active_transcript().on_screen().filter(|line| has_items || line.concern.is_some());
         let keys: Vec<Key> = concerning.map(|line| line.key).filter(|key| !self.inbox.seen.contains(key)).collect();
         if keys.is_empty() {
             return;

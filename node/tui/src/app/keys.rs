@@ -146,7 +146,10 @@ impl App {
         let width = self.mouse_map.width;
         let height = self.mouse_map.height;
         draw::with_look(self, width, |transcript, look| page::scroll(transcript, look, step, height));
-        self.move_reader(|_| {});
+        if let Some(room) = self.room_mut() {
+            room.catch_up.release_view();
+        }
+        self.read_shown();
     }
 
     /// Moves the selection by one message. Without a selection on the screen, it begins at an edge of the screen.

@@ -244,13 +244,17 @@ impl App {
     }
 
     /// Switches to another room with unread messages, preferably one in which the user is mentioned. If there is none,
-    /// goes to this room's unread divider, or else to its late messages.
+    /// goes to this room's unread divider, or else to its late messages, or else to the inbox.
     pub(super) fn go_to_news(&mut self) {
         let others = self.rooms.iter().filter(|room| !self.rooms.is_current(&room.name));
         let news = others.filter(|room| room.has_news()).max_by_key(|room| room.mentions > 0);
         if let Some(name) = news.map(|room| room.name.clone()) {
+            if let Some(room) = self.rooms.named_mut(&name) {
+                room.forget_view();
+            }
             return self.switch(&name);
         }
+        let has_items = self.inbox.count() > 0;
         let Some(room) = self.room_mut() else { return };
         room.close_thread();
         room.catch_up.release_view();
@@ -258,6 +262,7 @@ impl App {
         match room.unread_divider.filter(|divider| !room.transcript.is_last(*divider)) {
             Some(divider) => room.transcript.jump(divider),
             None if room.transcript.unseen_late_count() > 0 => self.go_to_late(),
+            None if has_items => self.open_inbox(),
             None => self.notice("there are no new messages"),
         }
     }

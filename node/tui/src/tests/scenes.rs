@@ -505,20 +505,16 @@ fn unread_marker_stays_until_seen() {
     scene.arrives_in("zoo", message(2, 2, "elsewhere"));
     scene.key(KeyCode::Char('a'), KeyModifiers::ALT);
     scene.shows("2 rust 81@1");
-    scene.key(KeyCode::Char('3'), KeyModifiers::ALT);
-    scene.shows("│ elsewhere");
-    // One more does not move the line.
-    scene.arrives_in("rust", message(101, 2, "the newest"));
-    scene.key(KeyCode::Char('a'), KeyModifiers::ALT);
-    scene.shows("2 rust 82@1");
     let rows = scene.transcript();
     let line = rows.iter().position(|row| row.contains("── new ──")).expect("there is a line");
     assert!(rows[line - 1].ends_with("│ seen") && rows[line + 1].ends_with("│ unseen"), "{}", scene.screen());
-    // Now it was seen.
-    scene.key(KeyCode::Char('1'), KeyModifiers::ALT);
-    scene.key(KeyCode::Char('2'), KeyModifiers::ALT);
-    scene.shows("│ unseen");
-    scene.shows_not("── new ──");
+    scene.key(KeyCode::Char('a'), KeyModifiers::ALT);
+    scene.shows("│ elsewhere");
+    // The room goes on where the screen has ended.
+    scene.key(KeyCode::Char('a'), KeyModifiers::ALT);
+    scene.shows_not("│ seen");
+    let line = scene.transcript().iter().position(|row| row.contains("── new ──"));
+    assert!(line.is_some_and(|line| line < 5), "{}", scene.screen());
 }
 
 #[test]

@@ -85,6 +85,14 @@ export class Inbox extends EventTarget {
   }
 
   /**
+   * Returns how many of a room's messages outside of threads are unread here.
+   * @type {(room: string) => number}
+   */
+  unreadOutsideThreads(room) {
+    return this.parts.filter((card) => card.room === room && !card.thread && card.unread > 0).length;
+  }
+
+  /**
    * All messages of a conversation are in the inbox, so there the reading position follows.
    * @param {Card} card
    */
@@ -128,7 +136,9 @@ export class Inbox extends EventTarget {
    * @type {(room: string, lines: Line[]) => Promise<void>}
    */
   async noteSeen(room, lines) {
-    const shown = lines.filter((line) => line.concern).map((line) => line.key);
+    // An item stays in the inbox if its line no longer concerns the user, as after a change of name.
+    const hasItems = this.cards.some((card) => card.room === room && card.unread > 0);
+    const shown = lines.filter((line) => hasItems || line.concern).map((line) => line.key);
     const keys = shown.filter((key) => !this.#reported.includes(key));
     if (keys.length) await call("inbox-seen", { room, keys });
     this.#reported = shown;

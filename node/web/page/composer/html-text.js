@@ -294,8 +294,9 @@ function documentText(body, plain) {
   const hasList = body.querySelectorAll("li").length > 1;
   const hasMeaningfulStyle = [...body.querySelectorAll("*")].some(changesMeaning);
   const hasQuote = body.querySelector("blockquote") !== null;
-  const isRich =
-    hadSpoken || hasLink || hasList || hasColumns(body) || hasQuote || hasMeaningfulStyle || hasEmphasis(body);
+  const hasCode = body.querySelector("pre, code") !== null;
+  const hasBlocks = hasList || hasQuote || hasColumns(body);
+  const isRich = hadSpoken || hasLink || hasBlocks || hasCode || hasMeaningfulStyle || hasEmphasis(body);
   const text = isRich ? textIn(body, { plain }) : "";
   return new Blob([text]).size > MAX_TEXT ? "" : text;
 }
@@ -323,10 +324,10 @@ export async function enrichPaste(input, { start, plain, html }) {
   if (!text) return;
 
   const isList = /^(- |\d+\. |\(?\w{1,4}\) )/.test(text);
-  const spaceBefore = pasted.startsWith(" ") && !isList ? " " : "";
+  const isBlock = isList || text.startsWith(FENCE) || text.startsWith("> ");
+  const spaceBefore = pasted.startsWith(" ") && !isBlock ? " " : "";
   const spaceAfter = pasted.endsWith(" ") ? " " : "";
-  const needsOwnLine = (isList || text.startsWith(FENCE) || text.startsWith("> ")) && isWithinLine;
-  const before = needsOwnLine ? "\n" : spaceBefore;
+  const before = isBlock && isWithinLine ? "\n" : spaceBefore;
   const after = text.endsWith(FENCE) || /^> .*$(?!\n)/m.test(text) ? "\n" : spaceAfter;
   const typedSince = input.value.slice(end, input.selectionEnd);
   input.setSelectionRange(start, end + typedSince.length);

@@ -16,8 +16,8 @@ export function mayHaveSecret(text) {
   const decoded = withTildes.replace(/%(25)?[0-9a-f]{2}|<wbr\/?>|\p{Cf}/giu, "");
   const unwrapped = decoded.replace(/[=\p{Pd}]?\s*[\n>][>|\s]*/gu, "");
   const hasSecretAfterTilde = /~[a-z0-9]{16}/iu.test(unwrapped);
-  // Without the tilde, it takes 32 characters of base 32, all of one case.
-  const hasBareSecret = /[a-z2-7]{32}|[A-Z2-7]{32}/.test(unwrapped);
+  // Without the tilde, it takes 32 characters of base 32 that follow a similar sign, or have a digit among them.
+  const hasBareSecret = /([_`^\p{Pd}]|(?=[a-z]{0,31}[2-7]))[a-z2-7]{32}/iu.test(unwrapped);
   return hasSecretAfterTilde || hasBareSecret;
 }
 

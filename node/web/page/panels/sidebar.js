@@ -22,12 +22,14 @@ export function listedRooms({ rooms, room: current, positions, inbox }) {
     const { name, notify } = room;
     const kind = isGroup(name) ? "direct" : room.kind;
     const { unread = 0, mentions: afterPosition = 0 } = positions.known.get(name) ?? {};
-    // What was marked as read in the inbox is no longer red.
-    const mentions = Math.min(afterPosition, inbox.unreadIn(name) ?? Infinity);
+    // What was marked as read in the inbox is no longer red. What the position has passed unseen still is.
+    const unmarked = Math.min(afterPosition, inbox.unreadIn(name) ?? Infinity);
+    const mentions = Math.max(unmarked, inbox.unreadOutsideThreads(name));
     const isSilent = notify === "none";
     // Teams come before all other sections.
     const section = shownTeamOf(name) ? -1 : Object.keys(SECTIONS).indexOf(kind);
-    return { name, shown: roomLabel(name), kind, section, isSilent, mentions, count: isSilent ? mentions : unread };
+    const count = isSilent ? mentions : Math.max(unread, mentions);
+    return { name, shown: roomLabel(name), kind, section, isSilent, mentions, count };
   });
   return entries.sort((a, b) => a.section - b.section || a.shown.localeCompare(b.shown));
 }

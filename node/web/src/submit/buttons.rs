@@ -366,7 +366,6 @@ mod tests {
             "/online".to_owned(),
             format!("/admit {key}"),
             "/here new".to_owned(),
-            "/here guard on".to_owned(),
             "/link yes".to_owned(),
             "/dismiss".to_owned(),
             "/devices accept 12345678".to_owned(),

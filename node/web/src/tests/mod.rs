@@ -71,6 +71,7 @@ fn guests_have_only_these_operations_and_each_names_a_room() {
             "typing",
             "show",
             "commands",
+            "has-secret",
             "emoji",
             "thread",
             "pins",

@@ -1,6 +1,7 @@
 //! The program on a terminal. What is typed and said is on the screen, nothing that is said affects the terminal, and
 //! the terminal is restored. The layout of the screen is not tested here.
 
+mod code;
 mod keyboards;
 
 use std::fs::File;

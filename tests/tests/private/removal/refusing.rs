@@ -70,7 +70,7 @@ fn script_is_refused_until_it_removes_a_retired_key() {
     let old_key = bob.author();
     bob.stop();
     // Bob declines to make a new room, so the old key goes on reading this one.
-    run_plain(bob.launch(), &["retire"], "y\nn\n", 0);
+    run_plain(bob.launch(), &["retire"], "y\nn\n", 1);
     eventually("ann knows of the retirement", || {
         ann.launch().clone().without_rooms().options(["send", "p/team", "probe"]).run(b"").code == Some(2)
     });
