@@ -408,7 +408,9 @@ impl RoomView {
 
     /// Moves the reading position to the last line of others on the screen, unless it is to stay.
     pub(super) fn read_screen(&mut self) {
-        if self.is_reading() && self.read.is_some() {
+        let is_view_settled = !self.seeks_unread && self.transcript.is_position_loaded();
+        if self.is_reading() && self.read.is_some() && is_view_settled {
+            self.catch_up.release_view();
             let of_others = self.transcript.on_screen().filter(|line| !line.is_by_user());
             self.read = self.read.max(of_others.last().map(|line| line.key));
         }

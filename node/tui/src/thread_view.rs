@@ -121,7 +121,10 @@ impl ThreadView {
     /// Whether an unread reply stands above the screen. One that the user has marked was seen before.
     fn has_skipped(&self, first_shown: Key) -> bool {
         let Some(status) = self.status else { return true };
-        status.first_unread.is_some_and(|unread| unread < first_shown && Some(unread) != status.marked)
+        let has_unread_above =
+            status.first_unread.is_some_and(|unread| unread < first_shown && Some(unread) != status.marked);
+        // The status may be older than the last screen.
+        has_unread_above && self.read < Some(first_shown)
     }
 
     pub(super) fn is_marked_unread(&self) -> bool {

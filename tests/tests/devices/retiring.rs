@@ -64,8 +64,8 @@ fn contacts_leave_the_old_key_and_see_a_rival_claim() {
     bob.ask(&format!("/accept {new}"), "joined");
     bob.say("in the new room");
     assert_eq!(room_of(&desk, "in the new room"), "p/team");
-    desk.ask("/join general", "joined");
-    assert_eq!(desk.say_and_wait("still me").nick, "ann");
+    desk.send("/msg bob still me");
+    assert_eq!(bob.wait_text("still me").nick, "ann");
     assert!(!thief.events().iter().any(|event| is(event, "message") && event["text"] == "in the new room"));
 }
 

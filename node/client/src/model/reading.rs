@@ -38,7 +38,7 @@ impl CatchUp {
         self.is_unmoved = true;
     }
 
-    /// The user has scrolled, jumped or written.
+    /// The user has scrolled, jumped or written, or has begun to read.
     pub fn release_view(&mut self) {
         self.is_unmoved = false;
     }

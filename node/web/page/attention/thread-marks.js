@@ -26,6 +26,8 @@ export class ThreadMarks {
   /** @type {Promise<unknown>} */
   #lastReport = Promise.resolve();
   #lastRefresh = Promise.resolve();
+  /** The reply up to which all unread ones have been on the screen. */
+  #shown = "";
 
   /**
    * @param {{room: string, key: string}} thread
@@ -60,18 +62,25 @@ export class ThreadMarks {
     this.#isMarkedHere = false;
     this.#hasNewMark = false;
     this.#read = "";
+    this.#shown = "";
   }
 
   /**
-   * Takes the replies on the screen as read, unless an unread one stands above them. One that the user has marked was seen before.
+   * Takes note of the replies on the screen, unless an unread one was skipped above them. One that the user has marked was seen before.
    * @type {(first: string, last: string) => void}
    */
-  noteSeen(first, last) {
+  noteShown(first, last) {
     const { first_unread: unread, marked } = this.#status;
-    const hasSkipped = unread !== null && unread < first && unread !== marked;
-    if (this.isMarked || hasSkipped || last <= this.#read) return;
-    this.#read = last;
-    this.#lastReport = this.#reportRead(last).catch((error) => {
+    const hasUnreadAbove = unread !== null && unread < first && unread !== marked;
+    const hasSkipped = hasUnreadAbove && this.#shown < first;
+    if (!this.isMarked && !hasSkipped && last > this.#shown) this.#shown = last;
+  }
+
+  /** Tells the node how far the replies have been shown. */
+  report() {
+    if (this.isMarked || this.#shown <= this.#read) return;
+    this.#read = this.#shown;
+    this.#lastReport = this.#reportRead(this.#shown).catch((error) => {
       this.#read = "";
       tryLater(error);
     });

@@ -160,15 +160,21 @@ class ThreadView {
 
   #noteSeen() {
     if (isAttended()) this.#lastAttended = "";
+    this.#noteShown();
+    this.#marks?.report();
+  }
+
+  #noteShown() {
     const [first] = this.#visibleReplies;
     const lastRow = this.#viewport.isFollowing ? this.#rows.at(-1) : this.#viewport.lastWhole;
-    if (isPanelRead() && first && lastRow?.line.thread) this.#marks?.noteSeen(first, lastRow.line.key);
+    if (isPanelRead() && first && lastRow?.line.thread) this.#marks?.noteShown(first, lastRow.line.key);
   }
 
   #scrolled() {
     const viewport = this.#viewport;
     const { earlier, later } = this.#thread;
     viewport.scrolled({ hasEnd: later === 0 });
+    this.#noteShown();
     this.#toNewest.hidden = viewport.isFollowing;
     const needsEarlier = earlier > 0 && viewport.above < NEAR;
     const needsLater = later > 0 && viewport.below < NEAR;

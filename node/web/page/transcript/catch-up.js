@@ -20,7 +20,7 @@ export class CatchUp {
     this.#isUnmoved = true;
   }
 
-  /** The user has scrolled, jumped or written. */
+  /** The user has scrolled, jumped or written, or has begun to read. */
   releaseView() {
     this.#isUnmoved = false;
   }

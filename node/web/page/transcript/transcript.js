@@ -169,6 +169,7 @@ export class Transcript {
     if (this.#hasJumped && (this.#target || this.hasSkipped)) return undefined;
     this.#hasJumped = false;
     if (!this.#isWatched() || this.#catchUp.isHolding || this.#target) return undefined;
+    this.#catchUp.releaseView();
     const lastSeen = this.isAtEnd ? this.#lines.at(-1) : this.#viewport.lastWhole?.line;
     const seen = hasMark ? lastSeen?.key : this.#beforeOwnLines(lastSeen?.key ?? "");
     if (seen && seen > this.#read) this.#read = seen;

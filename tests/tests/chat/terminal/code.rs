@@ -50,7 +50,7 @@ fn search_shows_its_match_in_a_long_message() {
     al.paste(&format!("{}the needle\n{}", "hay\n".repeat(60), "hay\n".repeat(60)));
     al.key(Key::Enter);
     al.wait_text("… more");
-    super::inbox::search(&al, "needle");
+    crate::chat::inbox::search(&al, "needle");
     al.key(Key::Enter);
     al.wait_text("│ the needle");
     enter(&al, "found");

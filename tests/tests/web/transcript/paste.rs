@@ -16,7 +16,9 @@ const CELLS: &str = r#"<style>a.comment-indicator:hover + comment { display:bloc
 const PICTURES: &str = "```table\ntea  | Yes\nmilk | [picture]\n```\n";
 
 /// The clipboard's plain text, its HTML, and what the input gets.
-const CASES: [(&str, &str, &str); 22] = [
+const CASES: [(&str, &str, &str); 24] = [
+    ("Run rm *log* now", "<p>Run <code>rm *log*</code> now</p>", "Run `rm *log*` now"),
+    ("  a = 1\n  b = 2", "<pre>  a = 1\n  b = 2</pre>", "```\n  a = 1\n  b = 2\n```\n"),
     ("Ann\t900", CELLS, "```table\nAnn | 900\n```\n"),
     // Hidden in a way that only a browser would see.
     ("a\tb", "<table><tr><td>a<td>b<span style='font-size:0'>secret</span></table>", "a\tb"),

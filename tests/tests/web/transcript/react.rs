@@ -23,9 +23,10 @@ const DOCUMENT_AS_TEXT: &str = "See the plan (https://example.org/q%203), <b>now
   - tent
 4. go
 ```table
-    | Place     | Cost
-May | 東京      | 12
-    | Oslo west | 7
+    | Place | Cost
+May | 東京  | 12
+    | Oslo  | 7
+    | west  |
 ```
 Oslo (https://example.org/oslo)";
 
