@@ -229,9 +229,8 @@ impl RoomView {
         }
     }
 
-    /// Lets the room open at its first unread line, wherever the user has left it.
+    /// Lets the room open at its first unread line, wherever the user has left it. A thread with a draft stays open.
     pub(super) fn forget_view(&mut self) {
-        self.close_thread();
         self.transcript.follow_newest();
     }
 
@@ -406,7 +405,7 @@ impl RoomView {
         self.mentions = 0;
     }
 
-    /// Moves the reading position to the last line of others on the screen, unless it is to stay.
+    /// Moves the reading position to the last line of others on the screen, unless it is to stay. From then on, the view is the user's.
     pub(super) fn read_screen(&mut self) {
         let is_view_settled = !self.seeks_unread && self.transcript.is_position_loaded();
         if self.is_reading() && self.read.is_some() && is_view_settled {

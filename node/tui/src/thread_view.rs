@@ -1,5 +1,7 @@
 //! The chat's state of a thread that is shown in place of its room.
 
+use std::collections::BTreeSet;
+
 use distchat_node::{Change, Key, ThreadStatus};
 
 use super::lists::Reload;
@@ -25,6 +27,8 @@ pub(super) struct ThreadView {
     read: Option<Key>,
     /// While this is set, looking at the thread does not read it.
     is_marked_unread: bool,
+    /// The replies that were read here, but may still be unread in `status`.
+    shown: BTreeSet<Key>,
 }
 
 impl ThreadView {
@@ -42,6 +46,7 @@ impl ThreadView {
             first_unread: None,
             read: None,
             is_marked_unread: false,
+            shown: BTreeSet::new(),
         };
         view.mark_status_stale();
         view
@@ -114,17 +119,21 @@ impl ThreadView {
         if newest <= self.read || self.has_skipped(*shown.first()?) {
             return None;
         }
+        let first_unread = self.status.and_then(|status| status.first_unread);
+        self.shown.retain(|key| first_unread.is_some_and(|unread| *key >= unread));
+        self.shown.extend(shown);
         self.read = newest;
         newest
     }
 
-    /// Whether an unread reply stands above the screen. One that the user has marked was seen before.
+    /// Whether an unread reply above the screen was never shown. One that the user has marked was seen before.
     fn has_skipped(&self, first_shown: Key) -> bool {
         let Some(status) = self.status else { return true };
-        let has_unread_above =
-            status.first_unread.is_some_and(|unread| unread < first_shown && Some(unread) != status.marked);
-        // The status may be older than the last screen.
-        has_unread_above && self.read < Some(first_shown)
+        let Some(unread) = status.first_unread.filter(|unread| *unread < first_shown) else { return false };
+        // The status may be older than the last screens.
+        let continues_last_screen = self.shown.contains(&first_shown);
+        let is_outdated = self.shown.contains(&unread) && continues_last_screen;
+        !is_outdated && Some(unread) != status.marked
     }
 
     pub(super) fn is_marked_unread(&self) -> bool {

@@ -2,10 +2,7 @@
 
 use distchat_tests::{
     Chat, Key, Launch, Machine, PATIENCE, Screen, Terminal,
-    helpers::{
-        screen::{SIZE, enter, sit, stop, transcript, wait_texts, write_down},
-        wait::eventually,
-    },
+    helpers::screen::{SIZE, enter, sit, stop, transcript, wait_texts, write_down},
     is_message,
 };
 

@@ -48,7 +48,7 @@ fn missed_messages_stop_the_screen_and_writing_reads_no_mention() {
 }
 
 #[test]
-fn missed_replies_do_not_flash_by() {
+fn missed_mentions_do_not_flash_by() {
     let machine = Machine::loopback();
     let (ann, bob) = greeted(&machine, machine.chat("ann").room("general"));
     bob.send("/offline");

@@ -139,8 +139,8 @@ pub enum Update {
         /// Its first line, with the number of [replies](Line::replies).
         root: Box<Line>,
     },
-    /// A catch-up brings unread lines that the user has missed, unlike those that arrive live. Their changes follow. The
-    /// newest lines come first, so this may be repeated with an earlier one.
+    /// Unread lines arrive that the user has missed, unlike those that arrive live. Their changes follow. The
+    /// newest lines may come first, so this may be repeated with an earlier one.
     Missed {
         /// In which room.
         room: RoomName,

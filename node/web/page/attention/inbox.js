@@ -137,8 +137,8 @@ export class Inbox extends EventTarget {
    */
   async noteSeen(room, lines) {
     // An item stays in the inbox if its line no longer concerns the user, as after a change of name.
-    const hasItems = this.cards.some((card) => card.room === room && card.unread > 0);
-    const shown = lines.filter((line) => hasItems || line.concern).map((line) => line.key);
+    const items = new Set(this.parts.filter((card) => card.unread > 0).map((card) => card.line.key));
+    const shown = lines.filter((line) => line.concern || items.has(line.key)).map((line) => line.key);
     const keys = shown.filter((key) => !this.#reported.includes(key));
     if (keys.length) await call("inbox-seen", { room, keys });
     this.#reported = shown;

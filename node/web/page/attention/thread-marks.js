@@ -26,8 +26,9 @@ export class ThreadMarks {
   /** @type {Promise<unknown>} */
   #lastReport = Promise.resolve();
   #lastRefresh = Promise.resolve();
-  /** The reply up to which all unread ones have been on the screen. */
-  #shown = "";
+  /** @type {Set<string>} The replies that have been on the screen with no unread one above them. */
+  #shown = new Set();
+  #lastShown = "";
 
   /**
    * @param {{room: string, key: string}} thread
@@ -62,25 +63,30 @@ export class ThreadMarks {
     this.#isMarkedHere = false;
     this.#hasNewMark = false;
     this.#read = "";
-    this.#shown = "";
+    this.#shown.clear();
+    this.#lastShown = "";
   }
 
   /**
    * Takes note of the replies on the screen, unless an unread one was skipped above them. One that the user has marked was seen before.
-   * @type {(first: string, last: string) => void}
+   * @type {(keys: string[], last: string) => void}
    */
-  noteShown(first, last) {
+  noteShown(keys, last) {
+    const [first = ""] = keys;
     const { first_unread: unread, marked } = this.#status;
     const hasUnreadAbove = unread !== null && unread < first && unread !== marked;
-    const hasSkipped = hasUnreadAbove && this.#shown < first;
-    if (!this.isMarked && !hasSkipped && last > this.#shown) this.#shown = last;
+    // The status may be older than the last screens.
+    const isOutdated = unread !== null && this.#shown.has(unread) && this.#shown.has(first);
+    if (this.isMarked || (hasUnreadAbove && !isOutdated)) return;
+    for (const key of keys) this.#shown.add(key);
+    if (last > this.#lastShown) this.#lastShown = last;
   }
 
   /** Tells the node how far the replies have been shown. */
   report() {
-    if (this.isMarked || this.#shown <= this.#read) return;
-    this.#read = this.#shown;
-    this.#lastReport = this.#reportRead(this.#shown).catch((error) => {
+    if (this.isMarked || this.#lastShown <= this.#read) return;
+    this.#read = this.#lastShown;
+    this.#lastReport = this.#reportRead(this.#read).catch((error) => {
       this.#read = "";
       tryLater(error);
     });

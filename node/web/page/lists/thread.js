@@ -165,9 +165,9 @@ class ThreadView {
   }
 
   #noteShown() {
-    const [first] = this.#visibleReplies;
+    const keys = this.#visibleReplies;
     const lastRow = this.#viewport.isFollowing ? this.#rows.at(-1) : this.#viewport.lastWhole;
-    if (isPanelRead() && first && lastRow?.line.thread) this.#marks?.noteShown(first, lastRow.line.key);
+    if (isPanelRead() && keys.length && lastRow?.line.thread) this.#marks?.noteShown(keys, lastRow.line.key);
   }
 
   #scrolled() {

@@ -160,7 +160,7 @@ export class Transcript {
 
   /**
    * Takes the lines on the screen as read, and returns the reading position. Returns nothing while the reader is away or
-   * has jumped over unread lines, and during a catch-up.
+   * has jumped over unread lines, and during a catch-up. Once a line is read, the view is the reader's.
    * @param {string} read How far the room is read, as far as the program knows.
    * @param {boolean} hasMark A mark as unread ends only at the position from before it, which may be an own line.
    */
