@@ -410,7 +410,7 @@ impl RoomView {
         let is_view_settled = !self.seeks_unread && self.transcript.is_position_loaded();
         if self.is_reading() && self.read.is_some() && is_view_settled {
             self.catch_up.release_view();
-            let of_others = self.transcript.on_screen().filter(|line| !line.is_by_user());
+            let of_others = self.transcript.readable().filter(|line| !line.is_by_user());
             self.read = self.read.max(of_others.last().map(|line| line.key));
         }
     }

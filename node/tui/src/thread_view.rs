@@ -113,7 +113,7 @@ impl ThreadView {
         if !self.has_marks || self.is_marked_unread {
             return None;
         }
-        let replies = self.transcript.on_screen().filter(|line| line.key != self.key && !line.future);
+        let replies = self.transcript.readable().filter(|line| line.key != self.key && !line.future);
         let shown: Vec<Key> = replies.map(|line| line.key).collect();
         let newest = shown.last().copied();
         if newest <= self.read || self.has_skipped(*shown.first()?) {

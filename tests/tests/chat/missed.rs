@@ -65,6 +65,21 @@ fn missed_mentions_do_not_flash_by() {
 }
 
 #[test]
+fn mention_whose_text_is_below_the_screen_stays_unread() {
+    let machine = Machine::loopback();
+    let (ann, mut bob) = greeted(&machine, machine.chat("ann").room("general"));
+    bob.stop();
+    let mention = format!("first row{}\n@ann look", "\nmore".repeat(12));
+    run_plain(&offline(&bob), &["send", "general", "--lines"], &news(10, &[]).join("\n"), 0);
+    run_plain(&offline(&bob), &["send", "general", &mention], "", 0);
+    bob.restart();
+    let screen = wait_texts(&ann, &["─ new ─", "first row", "general 1@1"]);
+    assert!(!screen.contains("@ann look") && bar(&screen).contains("inbox 1"), "{screen}");
+    ann.key(Key::PageDown);
+    ann.wait("the mention, read", |screen| screen.contains("@ann look") && !bar(screen).contains("inbox"));
+}
+
+#[test]
 fn room_opens_at_its_first_unread_message() {
     let machine = Machine::loopback();
     let (mut ann, bob) = greeted(&machine, machine.chat("ann").room("general").room("rust"));

@@ -125,3 +125,20 @@ async fn long_thread_does_not_push_a_mention_out_of_the_inbox() {
     assert_eq!(mentions.unread, 2);
     assert!(!mentions.more);
 }
+
+#[tokio::test]
+async fn later_mention_does_not_read_the_replies_before_it() {
+    let user = User::new("user").await;
+    let other = User::new("other").await;
+    let root = ask(&user, &other).await;
+    let first = other.reply(root, "first").await;
+    let second = other.reply(root, "second").await;
+    let mention = other.say("@user look").await;
+    user.hear(&other).await;
+    let inbox = user.node.inbox();
+    inbox.mark_seen(user.room.name(), &[mention]).await.unwrap();
+    assert!(inbox.is_unread(user.room.name(), first).await.unwrap());
+
+    inbox.mark_seen(user.room.name(), &[second]).await.unwrap();
+    assert!(cards(&user, false).await.contains(&"1 first".to_owned()));
+}

@@ -97,6 +97,11 @@ pub(super) async fn by_thread(
     Ok(groups)
 }
 
+pub(super) fn may_be_listed(line: &Line) -> bool {
+    let is_hidden = line.future || line.muted || line.after_removal || line.body.is_deleted();
+    !is_hidden && !is_invitation_hint(line)
+}
+
 impl Group {
     pub(super) fn room(&self) -> &RoomName {
         &self.room
@@ -197,8 +202,7 @@ impl Group {
 
     fn lists(&self, line: &Line) -> bool {
         let is_marked = self.marks.unread_from == Some(line.key);
-        let is_hidden = line.future || line.muted || line.after_removal || line.body.is_deleted();
-        !is_hidden && !is_invitation_hint(line) && (is_marked || line.concern.is_some())
+        may_be_listed(line) && (is_marked || line.concern.is_some())
     }
 
     fn is_marked(&self, reply: Key) -> bool {

@@ -7,16 +7,16 @@ use std::collections::BTreeSet;
 
 use distchat_crdt::{Key, RoomName};
 
-use super::{Inbox, MIN_BATCH};
+use super::{Inbox, MIN_BATCH, groups::may_be_listed};
 use crate::{
-    model::{error::RoomError, inbox::hints::is_invitation_hint, line::Line, state::StateChange},
+    model::{error::RoomError, line::Line, state::StateChange},
     room::Room,
     store::arrivals::inbox::{InboxEntry, Mark},
 };
 
-/// Whether the room's position in the inbox must stay before an unread line. A folded reply has its thread's position.
+/// Whether the room's position in the inbox must stay before an unread line.
 fn awaits_reader(line: &Line) -> bool {
-    line.concern.is_some() && !line.folded && !is_invitation_hint(line)
+    line.concern.is_some() && may_be_listed(line)
 }
 
 impl Inbox {

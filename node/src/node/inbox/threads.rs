@@ -189,6 +189,7 @@ impl Inbox {
     async fn read_entries(&self, room: &Room, keys: &BTreeSet<Key>) -> Result<(), RoomError> {
         if !keys.is_empty() {
             self.mark_entries(room, Mark::Read, |entry, is_unread| is_unread && keys.contains(&entry.key)).await?;
+            Box::pin(self.pass_read_items(room)).await?;
         }
         Ok(())
     }

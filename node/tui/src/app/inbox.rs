@@ -307,8 +307,7 @@ impl App {
         }
         // An item stays in the inbox if its line no longer concerns the user, as after a change of name.
         let is_item = |key: Key| self.inbox.cards().iter().any(|card| card.unread > 0 && card.line.key == key);
-        let concerning =
-            room.active_transcript().on_screen().filter(|line| line.concern.is_some() || is_item(line.key));
+        let concerning = room.active_transcript().readable().filter(|line| line.concern.is_some() || is_item(line.key));
         let keys: Vec<Key> = concerning.map(|line| line.key).filter(|key| !self.inbox.seen.contains(key)).collect();
         if keys.is_empty() {
             return;

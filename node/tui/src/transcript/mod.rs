@@ -68,6 +68,8 @@ pub(super) enum ScrollPosition {
 pub(super) struct VisibleRange {
     pub(super) first: Key,
     pub(super) last: Key,
+    /// Whether `last` goes on below the screen.
+    is_last_cut: bool,
     /// Which row of `first` is at the top, as in [`ScrollPosition::At`].
     pub(super) row_offset: isize,
 }
@@ -270,6 +272,12 @@ impl Transcript {
             .into_iter()
             .flat_map(|visible| self.entries.range(visible.first..=visible.last))
             .map(|(_, line)| &**line)
+    }
+
+    /// Like [`Self::on_screen`], without a line that only begins at the bottom of the screen.
+    pub(super) fn readable(&self) -> impl Iterator<Item = &Line> {
+        let cut = self.visible.filter(|visible| visible.is_last_cut && visible.last != visible.first);
+        self.on_screen().filter(move |line| cut.is_none_or(|visible| line.key != visible.last))
     }
 
     /// Whether the first line of others after that place was on the screen in the last frame, with the place for a divider above it.

@@ -114,7 +114,11 @@ pub(crate) fn lay_out(transcript: &mut Transcript, look: &Look<'_>, height: usiz
         (rows, position) = current_page(transcript, look, height);
     }
     let visible = match (rows.first(), rows.last()) {
-        (Some(top), Some(end)) => Some(VisibleRange { first: top.key, last: end.key, row_offset: top.row_offset }),
+        (Some(top), Some(end)) => {
+            let below = rows_from(transcript, look, end.key, end.row_offset + 1).next();
+            let is_last_cut = below.is_some_and(|row| row.key == end.key);
+            Some(VisibleRange { first: top.key, last: end.key, is_last_cut, row_offset: top.row_offset })
+        }
         _ => None,
     };
     if let (ScrollPosition::At { top, .. }, Some(VisibleRange { first, row_offset, .. })) = (position, visible)

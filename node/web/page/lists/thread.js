@@ -77,7 +77,7 @@ class ThreadView {
         tool: reader.kind === "direct" ? undefined : marks?.levelButton,
         reload: async () => void this.#reload(),
         shows: (line) => line.key === key || line.thread === key,
-        visible: () => viewport.visible.map((row) => row.line),
+        visible: () => viewport.readable.map((row) => row.line),
         staysUnread: () => !!marks?.isMarked,
       },
       this.#log,

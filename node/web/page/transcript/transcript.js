@@ -127,7 +127,7 @@ export class Transcript {
 
   /** The lines that are on the screen as messages. A thread's row does not count as showing a reply. */
   get visible() {
-    return this.#viewport.visible.map((row) => row.line).filter((line) => !line.folded);
+    return this.#viewport.readable.map((row) => row.line).filter((line) => !line.folded);
   }
 
   /** The last line on the screen that belongs to a thread, also to a folded one. */

@@ -76,6 +76,14 @@ export class Viewport {
     return this.visible.findLast(({ element }) => element.offsetTop + element.offsetHeight <= bottom + 1);
   }
 
+  /** The visible rows, without one that only begins at the bottom of the screen. */
+  get readable() {
+    const { scrollTop, clientHeight } = this.#log;
+    const isWhole = (/** @type {HTMLElement} */ element) =>
+      element.offsetTop + element.offsetHeight <= scrollTop + clientHeight + END_TOLERANCE;
+    return this.visible.filter(({ element }) => isWhole(element) || element.offsetTop < scrollTop + clientHeight / 2);
+  }
+
   /** Whether the reader has scrolled up, and the event has yet to come. */
   get hasScrolledUp() {
     return this.#log.scrollTop < this.#lastTop;
