@@ -52,7 +52,7 @@ fn daemon_notifies_the_desktop_and_a_command_once() {
     daemon.stop();
     bob.say_and_wait("@all while you were away");
     daemon.restart_as(|launch| launch.options(["--notify-text"]));
-    assert_eq!(event(3)["text"], "@all while you were away");
+    assert_eq!(event(3)["text"], "@all while you were away", "{:?}", wait_lines(&events, 3));
 
     daemon.stop();
     daemon.restart_as(|launch| launch.options(["--notify-command", "no-such-program"]));

@@ -34,8 +34,8 @@ impl Inbox {
         let is_seen =
             |entry: &InboxEntry, is_unread| is_unread && entry.mark != Mark::Unread && seen.contains(&entry.key);
         self.mark_entries(&room, Mark::Read, is_seen).await?;
-        Box::pin(self.pass_read_items(&room)).await?;
-        Box::pin(self.pass_seen_replies(&room, keys)).await
+        Box::pin(self.pass_seen_replies(&room, keys)).await?;
+        Box::pin(self.pass_read_items(&room)).await
     }
 
     /// Moves a room's position in the inbox to the last read item that has no unread one before it.
@@ -61,7 +61,20 @@ impl Inbox {
             None => read.last(),
         };
         let Some(&up_to) = last_passed else { return Ok(()) };
-        self.state.change_for_user(StateChange::Seen { room: room.name().clone(), up_to })
+        self.state.change_for_user(StateChange::Seen { room: room.name().clone(), up_to })?;
+        self.unmark_passed(room, read).await
+    }
+
+    /// Takes the marks from read items that the position has passed, so that marking the room as unread brings them back.
+    async fn unmark_passed(&self, room: &Room, mut read: BTreeSet<Key>) -> Result<(), RoomError> {
+        let position = self.position(room);
+        read.retain(|key| Some(*key) <= position);
+        let mut lines = self.entry_lines(room, read).await?;
+        // The room's position does not read a folded reply.
+        lines.retain(|_, line| !line.folded);
+        let is_passed = |entry: &InboxEntry, _| entry.mark == Mark::Read && lines.contains_key(&entry.key);
+        self.mark_entries(room, Mark::None, is_passed).await?;
+        Ok(())
     }
 
     /// Returns the first of these sorted keys whose line [awaits its reader](awaits_reader).
