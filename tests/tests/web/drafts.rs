@@ -110,7 +110,7 @@ fn only_an_invitation_is_kept_out_of_the_browser() {
     let machine = Machine::loopback();
     run(&machine.chat("eve"), &["private", "board"]);
     let invitation = invitation_to(&machine.chat("eve"), "p/board");
-    let server = Server::on_loopback(machine.chat("ann"));
+    let server = Server::on_loopback(machine.chat("ann").room("general").room("kitchen"));
     let mut ann = Browser::open(&machine, &server.url, DESKTOP);
     ann.wait_room("general");
     for text in [
@@ -125,8 +125,13 @@ fn only_an_invitation_is_kept_out_of_the_browser() {
     }
 
     ann.fill("#text", &invitation);
-    eventually("no draft is stored", || !ann.run("common.stored").to_string().contains("annabelle"));
-    assert!(!ann.run("common.stored").to_string().contains(&invitation));
+    ann.click_on("#rooms [data-id='kitchen']");
+    ann.wait_room("kitchen");
+    // The page asks for one verdict at a time, so the invitation has had its own once this draft is stored.
+    ann.fill("#text", "`AbstractAutowireCapableBeanFactoryTest`");
+    eventually("the later draft is stored", || ann.run("common.stored").to_string().contains("FactoryTest"));
+    let stored = ann.run("common.stored").to_string();
+    assert!(!stored.contains(&invitation) && !stored.contains("annabelle"), "{stored}");
 }
 
 #[test]

@@ -255,11 +255,13 @@ fn change_is_not_delivered_until_somebody_has_it() {
     let mut ann = Browser::open(&machine, &server.url, DESKTOP);
     ann.say("at nine");
     ann.wait_in_line("at nine", "✓");
-    bob.stop();
-    ann.say("/edit at ten");
-    ann.wait_in_line("at ten", "○");
-    bob.restart();
-    ann.wait_in_line("at ten", "✓");
+    for (command, shown) in [("/edit at ten", "at ten"), ("/delete", "deleted")] {
+        bob.stop();
+        ann.say(command);
+        ann.wait_in_line(shown, "○");
+        bob.restart();
+        ann.wait_in_line(shown, "✓");
+    }
 }
 
 #[test]

@@ -44,21 +44,21 @@ impl Inbox {
         let position = self.position(room);
         let mut read = BTreeSet::new();
         let mut unread = Vec::new();
-        for entry in parts.into_iter().flat_map(|(_, entries)| entries) {
-            match entry.mark {
-                _ if Some(entry.key) <= position => {}
-                Mark::Read => {
-                    read.insert(entry.key);
-                }
-                _ => unread.push(entry.key),
+        let entries = parts.into_iter().flat_map(|(_, entries)| entries);
+        for entry in entries.filter(|entry| Some(entry.key) > position) {
+            if entry.mark == Mark::Read {
+                read.insert(entry.key);
+            } else {
+                unread.push(entry.key);
             }
         }
-        unread.retain(|key| read.last().is_some_and(|last_read| key < last_read));
+        let Some(last_read) = read.last() else { return Ok(()) };
+        unread.retain(|key| key < last_read);
         unread.sort_unstable();
 
         let last_passed = match self.first_awaiting(room, &unread).await? {
             Some(first_unread) => read.range(..first_unread).next_back(),
-            None => read.last(),
+            None => Some(last_read),
         };
         let Some(&up_to) = last_passed else { return Ok(()) };
         self.state.change_for_user(StateChange::Seen { room: room.name().clone(), up_to })?;

@@ -328,7 +328,9 @@ export async function enrichPaste(input, { start, plain, html }) {
   const spaceBefore = pasted.startsWith(" ") && !isBlock ? " " : "";
   const spaceAfter = pasted.endsWith(" ") ? " " : "";
   const before = isBlock && isWithinLine ? "\n" : spaceBefore;
-  const after = text.endsWith(FENCE) || /^> .*$(?!\n)/m.test(text) ? "\n" : spaceAfter;
+  const lastLine = text.slice(text.lastIndexOf("\n") + 1);
+  const endsWithBlock = lastLine.endsWith(FENCE) || lastLine.startsWith("> ");
+  const after = endsWithBlock ? "\n" : spaceAfter;
   const typedSince = input.value.slice(end, input.selectionEnd);
   input.setSelectionRange(start, end + typedSince.length);
   // No other way of inserting text keeps the history of Undo.
