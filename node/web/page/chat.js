@@ -289,7 +289,7 @@ export class Chat {
     if (!this.#info(room)) await this.command({ do: "join", room });
     const [line] = (await call("refresh", { room, keys: [key] }).catch(tryLater)) ?? [];
     const isInThread = line?.thread && this.#info(room)?.kind !== "direct";
-    if (isInThread) await (await import("./lists/thread.js")).showThread(this, room, key, back);
+    if (isInThread) await (await import("./lists/thread.js")).showThread(this, room, key, back, text);
     else this.open(room, key, text);
   }
 

@@ -15,6 +15,7 @@ import { followLinks } from "./links.js";
 import { makeDrawer } from "./panels/drawers.js";
 import { showOnline } from "./panels/header.js";
 import { resumeLink } from "./panels/link.js";
+import { setStorageKey } from "./seal.js";
 import { applyTheme } from "./theme.js";
 
 /** @import { State } from "./types.js" */
@@ -25,6 +26,7 @@ function begin(state) {
   byId("app").hidden = false;
   byId("guest-note").hidden = !state.guest;
   byId("unencrypted").hidden = location.protocol === "https:";
+  setStorageKey(state.storage_key);
   const chat = new Chat(state);
 
   if (state.guest) byId("words").setAttribute("aria-label", "Search this room");

@@ -117,6 +117,7 @@ pub(super) const SOURCES: Sources = sources![
     "panels/settings.js",
     "panels/sidebar.js",
     "panels/switcher.js",
+    "seal.js",
     "sender.js",
     "people/add.js",
     "people/colours.js",

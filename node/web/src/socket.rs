@@ -13,6 +13,7 @@ use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use serde::Serialize;
 use serde_json::{Value, json};
+use sha2::{Digest, Sha256};
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, MissedTickBehavior, timeout_at};
@@ -55,6 +56,8 @@ pub(super) struct State {
     old_node: bool,
     /// Whether the owner has named rooms for this run.
     names_rooms: bool,
+    /// Encrypts the texts that the browser stores before it knows whether they have a secret.
+    storage_key: Vec<u8>,
     rooms: Vec<Room>,
 }
 
@@ -228,8 +231,16 @@ fn state(web: &Web, user: &User) -> State {
         typing_off,
         old_node: !web.node.capabilities().inbox,
         names_rooms: web.names_rooms,
+        storage_key: storage_key(web, user),
         rooms,
     }
+}
+
+/// Derives a key that differs from user to user, and outlasts a restart.
+fn storage_key(web: &Web, user: &User) -> Vec<u8> {
+    let token = web.saved.read(|saved| saved.token.clone());
+    let material = format!("distchat browser storage {} {}", user.author(web), token.expose());
+    Sha256::digest(material).to_vec()
 }
 
 fn listed_room(web: &Web, user: &User, info: RoomInfo) -> Room {

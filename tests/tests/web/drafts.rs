@@ -136,6 +136,41 @@ fn only_an_invitation_is_kept_out_of_the_browser() {
 
 #[test]
 #[ignore = "slow"]
+fn lookalike_without_a_connection_is_kept_and_no_invitation_is_readable() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let link = "https://docs.google.com/document/d/1_abcdefghijkmnopqrstuvwxyz234567abcdefghijk/edit";
+    let draft = "- annabelle\nbartholomew\nchristopher\ndominique\nevangeline";
+    let machine = Machine::loopback();
+    run(&machine.chat("eve"), &["private", "board"]);
+    let invitation = invitation_to(&machine.chat("eve"), "p/board");
+    let mut server = Server::on_loopback(machine.chat("ann").room("kitchen"));
+    let mut ann = Browser::open(&machine, &server.url, DESKTOP);
+    ann.click_on("#rooms [data-id='kitchen']");
+    ann.wait_room("kitchen");
+    server.process.stop();
+    ann.wait_visible("#offline");
+
+    ann.fill("#text", &invitation);
+    ann.click_on("#rooms [data-id='general']");
+    ann.wait_room("general");
+    ann.say(link);
+    ann.fill("#text", draft);
+    let stored = ann.run("common.stored").to_string();
+    assert!(!stored.contains(&invitation[6..]), "{stored}");
+
+    ann.goto("about:blank");
+    // Without a port, it takes the last one, and so finds the browser's storage.
+    let server = Server::start(machine.chat("ann"), &[]);
+    ann.goto(&server.url);
+    ann.click_on("#rooms [data-id='general']");
+    ann.wait_line(link);
+    ann.wait_draft(draft);
+}
+
+#[test]
+#[ignore = "slow"]
 fn edit_outlives_a_reload_and_a_reply_its_deleted_thread() {
     if !skip::browser_or_skip() {
         return;

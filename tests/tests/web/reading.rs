@@ -279,5 +279,14 @@ fn search_shows_its_match_in_a_long_message() {
     ann.fill("#words", "needle");
     ann.press_in("#words", "Enter");
     ann.click_on(".hit");
-    ann.run_with("reading.waitUntilTextIsOnScreen", json!(["the needle"]));
+    ann.run_with("reading.waitUntilTextIsOnScreen", json!(["the needle", "#log"]));
+
+    let post = |post| ask_socket(&machine.chat("ann"), "post", json!({"room": "general", "post": post}));
+    let root = post(json!({"do": "say", "text": "what else?"}));
+    post(json!({"do": "reply", "to": root["message"]["key"], "text": text.replace("needle", "thimble")}));
+    run_plain(&machine.chat("ann"), &["search", "thimble", "--linger", "0"], "", 0);
+    ann.fill("#words", "thimble");
+    ann.press_in("#words", "Enter");
+    ann.click_text_in(".hit", "thimble");
+    ann.run_with("reading.waitUntilTextIsOnScreen", json!(["the thimble", "#thread"]));
 }

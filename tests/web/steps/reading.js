@@ -91,16 +91,21 @@ export async function foldedHeight() {
   });
 }
 
-export async function waitUntilTextIsOnScreen(text) {
-  await page.waitForFunction((text) => {
-    const log = document.getElementById("log");
-    const node = log.querySelector(".text.unfolded")?.firstChild;
-    if (!node) return false;
-    const range = new Range();
-    range.setStart(node, node.data.indexOf(text));
-    range.setEnd(node, node.data.indexOf(text) + text.length);
-    const { top, bottom } = range.getBoundingClientRect();
-    const screen = log.getBoundingClientRect();
-    return top >= screen.top && bottom <= screen.bottom;
-  }, text);
+export async function waitUntilTextIsOnScreen(text, list) {
+  await page.waitForFunction(
+    ([text, list]) => {
+      const log = document.querySelector(list);
+      const node = [...(log?.querySelectorAll(".text") ?? [])].find((shown) =>
+        shown.textContent.includes(text),
+      )?.firstChild;
+      if (!node) return false;
+      const range = new Range();
+      range.setStart(node, node.data.indexOf(text));
+      range.setEnd(node, node.data.indexOf(text) + text.length);
+      const { top, bottom } = range.getBoundingClientRect();
+      const screen = log.getBoundingClientRect();
+      return top >= screen.top && bottom <= screen.bottom;
+    },
+    [text, list],
+  );
 }

@@ -1,11 +1,12 @@
 // The drafts of rooms and threads. The browser stores them, except secrets and those of rooms whose messages disappear.
 
 import { byId } from "../dom.js";
+import { seal, unseal } from "../seal.js";
 import { secrets } from "./secrets.js";
 
 /** @import { Remembered } from "../dom.js" */
 
-/** @type {Set<Drafts>} Those with a text that a reload would lose. */
+/** @type {Set<Drafts>} Those with a text that a reload may lose. */
 const withUnstored = new Set();
 
 /** @type {(room: string, thread?: string) => string} */
@@ -14,7 +15,7 @@ const nameOf = (room, thread) => (thread ? `reply ${thread}` : `draft ${room}`);
 export class Drafts extends EventTarget {
   #remembered;
   #forgets;
-  /** @type {Map<string, {room: string, text: string, thread: string | undefined}>} */
+  /** @type {Map<string, {room: string, text: string, thread: string | undefined}>} Those that are not stored as they are. */
   #unstored = new Map();
 
   /**
@@ -32,7 +33,8 @@ export class Drafts extends EventTarget {
 
   /** @type {(room: string, thread?: string) => string} */
   get(room, thread) {
-    return this.#unstored.get(nameOf(room, thread))?.text ?? this.#remembered.get(nameOf(room, thread));
+    const name = nameOf(room, thread);
+    return this.#unstored.get(name)?.text ?? unseal(this.#remembered.get(name));
   }
 
   /**
@@ -69,25 +71,23 @@ export class Drafts extends EventTarget {
 
   /** @type {(room: string, text: string) => boolean} */
   mayStore(room, text) {
-    return !this.#forgets(room) && secrets.verdict(room, text) === "clear";
+    return !this.#forgets(room) && secrets.verdict(room, text) !== "secret";
   }
 
   /** @type {(room: string, text: string, thread?: string) => void} */
   keep(room, text, thread) {
     const name = nameOf(room, thread);
-    const before = this.#remembered.get(name);
-    secrets.noteStored(before);
-    if (text && !this.mayStore(room, text)) this.#unstored.set(name, { room, text, thread });
+    const mayStore = this.mayStore(room, text);
+    const isClear = mayStore && secrets.verdict(room, text) === "clear";
+    if (text && !isClear) this.#unstored.set(name, { room, text, thread });
     else this.#unstored.delete(name);
     if (this.#unstored.size > 0) withUnstored.add(this);
     else withUnstored.delete(this);
     byId("app").toggleAttribute("data-unsaved", withUnstored.size > 0);
 
-    // Until the program has answered, a reload brings back the draft as it was before.
-    const awaitsVerdict = !this.#forgets(room) && secrets.verdict(room, text) === "unknown";
-    if (awaitsVerdict) return;
-    const stored = this.#unstored.has(name) ? "" : text;
-    if (stored !== before) this.#remembered.set(name, stored);
+    let stored = "";
+    if (mayStore) stored = isClear ? text : seal(text);
+    if (stored !== this.#remembered.get(name)) this.#remembered.set(name, stored);
     if (thread) this.#noteThread(room, thread, stored !== "");
   }
 

@@ -9,6 +9,7 @@ import { choose } from "../dialogs.js";
 import { Remembered, button, byId, errorToast, h, messageOf, sleep, toast, update } from "../dom.js";
 import { exactWords } from "../notices.js";
 import { ContactNames } from "../people/names.js";
+import { seal, unseal } from "../seal.js";
 import { roomLabel, roomTitle } from "../words.js";
 import { asTyped } from "./commands.js";
 import { secrets } from "./secrets.js";
@@ -50,7 +51,19 @@ function upgrade({ draft, ...item }) {
 }
 
 /** @type {(remembered: Remembered, name: string) => Item[]} */
-const storedItems = (remembered, name) => JSON.parse(remembered.get(name) || "[]").map(upgrade);
+const storedItems = (remembered, name) => JSON.parse(unseal(remembered.get(name)) || "[]").map(upgrade);
+
+/** @param {Item} item */
+const verdictOn = (item) => secrets.verdict(item.room ?? null, textOf(item));
+
+/** @type {(remembered: Remembered, name: string, items: Item[]) => void} */
+function storeItems(remembered, name, items) {
+  // An empty line takes the place of a secret. After a reload it fails, and so holds back what follows.
+  const allowed = items.map((item) => (verdictOn(item) === "secret" ? { ...item, input: { line: "" } } : item));
+  const json = JSON.stringify(allowed);
+  const awaitsVerdict = items.some((item) => verdictOn(item) === "unknown");
+  remembered.set(name, awaitsVerdict ? seal(json) : json);
+}
 
 /**
  * Has the program carry out an input, and asks its questions. Returns null if the user cancels.
@@ -152,7 +165,6 @@ export class Outbox {
     this.#chat = chat;
     this.#browser = new Remembered(me);
     this.#items = storedItems(this.#tab, "outbox");
-    for (const item of [...this.#items, ...storedItems(this.#browser, "unsent")]) secrets.noteStored(textOf(item));
     secrets.addEventListener("change", () => this.#changed());
     window.addEventListener("beforeunload", (event) => {
       if (this.#items.length > 0) event.preventDefault();
@@ -168,7 +180,7 @@ export class Outbox {
     const own = storedItems(this.#tab, "outbox").filter(
       (item) => textOf(item) && this.#chat.mayStore(item.room ?? "", textOf(item)),
     );
-    if (own.length) this.#browser.set("unsent", JSON.stringify([...storedItems(this.#browser, "unsent"), ...own]));
+    if (own.length) storeItems(this.#browser, "unsent", [...storedItems(this.#browser, "unsent"), ...own]);
   }
 
   /** The texts of a closed tab become drafts, because days may have passed. After a reload, this tab still sends its own. */
@@ -216,10 +228,7 @@ export class Outbox {
   }
 
   #changed() {
-    // An empty line takes the place of a secret. After a reload it fails, and so holds back what follows.
-    const isClear = (/** @type {Item} */ item) => secrets.verdict(item.room ?? null, textOf(item)) === "clear";
-    const stored = this.#items.map((item) => (isClear(item) ? item : { ...item, input: { line: "" } }));
-    this.#tab.set("outbox", JSON.stringify(stored));
+    storeItems(this.#tab, "outbox", this.#items);
     // The first one holds up the others.
     const [first, ...later] = this.#items.filter(textOf);
     const waiting = first ? [first, ...later.slice(1 - MAX_SHOWN)] : [];

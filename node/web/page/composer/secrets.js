@@ -1,4 +1,5 @@
-// Which texts the browser must not store. The program decides that. The page only picks the texts that it asks about.
+// Which texts the browser must not store. The program decides that. The page only picks the texts that it asks about,
+// and stores them sealed until it has the answer.
 
 import { call, tryLater } from "../connection.js";
 import { sleep } from "../dom.js";
@@ -33,11 +34,6 @@ class Secrets extends EventTarget {
     const known = this.#verdicts.get(text.trim());
     if (!known) void this.#ask(room || null, text.trim());
     return known ?? "unknown";
-  }
-
-  /** @param {string} text One that the browser has stored, which it does only after a verdict. */
-  noteStored(text) {
-    if (mayHaveSecret(text)) this.#note(text.trim(), "clear");
   }
 
   /** @type {(text: string, verdict: "secret" | "clear") => void} */

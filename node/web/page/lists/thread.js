@@ -57,9 +57,9 @@ class ThreadView {
   /**
    * @param {Chat} chat
    * @param {Thread} thread
-   * @param {{status: ThreadStatus | null, wanted: string | null, back?: () => unknown}} start
+   * @param {{status: ThreadStatus | null, wanted: string | null, text?: string, back?: () => unknown}} start
    */
-  constructor(chat, thread, { status, wanted, back }) {
+  constructor(chat, thread, { status, wanted, text, back }) {
     const { room } = chat;
     const { key } = thread;
     const viewport = this.#viewport;
@@ -92,7 +92,7 @@ class ThreadView {
     chat.inbox.addEventListener("change", () => void marks?.refresh().catch(tryLater), { signal });
 
     this.#draw();
-    if (wanted) this.#showFound(wanted);
+    if (wanted) this.#showFound(wanted, text);
     else this.#scrollTo(this.#firstNew);
     focusInput(input);
     // A reply may have been pushed while the thread was loading.
@@ -228,21 +228,28 @@ class ThreadView {
     await this.#composer.refreshQuote();
   }
 
-  /** @param {string} key */
-  #showFound(key) {
+  /** @type {(key: string, text?: string) => void} */
+  #showFound(key, text) {
     this.#found = key;
     this.#draw();
-    this.#scrollTo(key, this.#log.clientHeight / 3);
+    const row = this.#rowOf(key);
+    if (row) this.#viewport.showFound(row.element, this.#thread.later === 0, text);
+    this.#toNewest.hidden = this.#viewport.isFollowing;
   }
 
   /**
-   * Brings a line to this distance from the top, if it is loaded.
-   * @type {(key: string, distance?: number) => void}
+   * Brings a line to the top, if it is loaded.
+   * @param {string} key
    */
-  #scrollTo(key, distance) {
-    const row = this.#rows.find((row) => row.line.key === key);
-    if (row) this.#viewport.show(row.element, this.#thread.later === 0, distance);
+  #scrollTo(key) {
+    const row = this.#rowOf(key);
+    if (row) this.#viewport.show(row.element, this.#thread.later === 0);
     this.#toNewest.hidden = this.#viewport.isFollowing;
+  }
+
+  /** @param {string} key */
+  #rowOf(key) {
+    return this.#rows.find((row) => row.line.key === key);
   }
 
   /** @type {(line: Line, known: Row | undefined) => Row} */
@@ -282,8 +289,7 @@ class ThreadView {
       }
     });
     this.#selection.refresh();
-    if (focused && !focused.element.isConnected)
-      this.#rows.find((row) => row.line.key === focused.line.key)?.element.focus({ preventScroll: true });
+    if (focused && !focused.element.isConnected) this.#rowOf(focused.line.key)?.element.focus({ preventScroll: true });
   }
 }
 
@@ -312,9 +318,10 @@ function loadAround(room, root, centre) {
 
 /**
  * Opens the thread of a line, and its room. It opens at that line if that is a reply, else at the first unread one or at the end.
- * @type {(chat: Chat, room: string, key: string, back?: () => unknown) => Promise<void>}
+ * `text` is the part of the reply that a search has found.
+ * @type {(chat: Chat, room: string, key: string, back?: () => unknown, text?: string) => Promise<void>}
  */
-export async function showThread(chat, room, key, back) {
+export async function showThread(chat, room, key, back, text) {
   const roomBefore = chat.room;
   const status = chat.hasInbox ? await call("thread-status", { room, key }) : null;
   let thread = await call("thread", { room, key, around: key });
@@ -323,5 +330,5 @@ export async function showThread(chat, room, key, back) {
   if (chat.room !== roomBefore) return;
   // The room opens only now, so that a phone does not show it, and take it as read, before the panel covers it.
   if (chat.room !== room) chat.open(room);
-  new ThreadView(chat, thread, { status, wanted, back });
+  new ThreadView(chat, thread, { status, wanted, text, back });
 }
