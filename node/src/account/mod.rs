@@ -14,7 +14,6 @@ pub(crate) mod cut;
 pub(crate) mod devices;
 pub(crate) mod effects;
 pub(crate) mod homes;
-pub(crate) mod import;
 pub(crate) mod intents;
 pub(crate) mod invitations;
 pub(crate) mod marks;
@@ -73,7 +72,7 @@ pub(crate) struct Account {
     pub(crate) thinned: BTreeSet<Topic>,
     pub(crate) intents: Vec<Intent>,
     /// The values on which this device has last agreed with the user's other devices.
-    agreed: Agreed,
+    pub(crate) agreed: Agreed,
     /// Set while this is a *copy*, a restored or copied profile, that has not got the decisions of its original yet.
     baseline: Option<Baseline>,
 }
@@ -209,7 +208,6 @@ impl Account {
                 | AccountInput::Team(..)
         );
         let mut step = Step { account: self.clone(), context, room: None, warnings: Vec::new() };
-        teams::returning::upgrade(&mut step);
         step.apply(input)?;
         intents::withdraw_invitations(self, &mut step.account);
         let mut effects = effects::between(self, &step.account, opens_rooms, step.context.now_ms);

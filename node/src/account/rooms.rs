@@ -39,15 +39,15 @@ pub(crate) struct RoomEntry {
     pub(crate) partner: Option<Partner>,
     /// The successors and objections that the user has dismissed. An earlier room lists its own mark here once it no
     /// longer waits for its invitees. An unlisted room lists the ids of its spent invitations, and of what the user has dismissed there.
-    pub(super) dismissed: Vec<Mark>,
+    pub(crate) dismissed: Vec<Mark>,
     /// The invitations in this conversation that the user has declined.
-    pub(super) declined: Vec<Key>,
+    pub(crate) declined: Vec<Key>,
     /// The invitations to this private room that had come when it was last left. Older releases do not note them.
-    pub(super) invited_before: Option<Vec<Key>>,
+    pub(crate) invited_before: Option<Vec<Key>>,
     /// The public room that it continues, and when the user moved, in milliseconds since 1970.
-    pub(super) continues: Option<(RoomName, u64)>,
+    pub(crate) continues: Option<(RoomName, u64)>,
     /// When this device learned from another one that the user has moved from this room, or to it from a public one.
-    pub(super) followed_ms: Option<u64>,
+    pub(crate) followed_ms: Option<u64>,
     pub(crate) via: Via,
     /// The team that it belongs to: as one of its rooms, or as an earlier room of one.
     #[serde(default)]
@@ -156,7 +156,7 @@ impl RoomEntry {
         self.departure()?.successor.as_ref()
     }
 
-    pub(super) fn depart(&mut self, at_ms: u64, successor: Option<SecretName>) {
+    pub(crate) fn depart(&mut self, at_ms: u64, successor: Option<SecretName>) {
         let is_kept = self.is_joined();
         self.membership = Membership::Moved(Departure { at_ms, successor, is_kept, notice: None }.into());
     }
@@ -419,7 +419,7 @@ impl Rooms {
     }
 
     /// Adds an entry whose alias is known to be free.
-    pub(super) fn insert(&mut self, entry: RoomEntry) {
+    pub(crate) fn insert(&mut self, entry: RoomEntry) {
         self.entries.insert(entry.topic(), entry);
     }
 

@@ -1,6 +1,6 @@
 //! What the user of a profile has decided and read, for all front ends.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use distchat_crdt::{AuthorId, Key, RoomName, Topic, private::Lifetime};
 use serde::{Deserialize, Serialize};
@@ -472,6 +472,8 @@ impl ProfileState {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct StoredState {
+    /// The profile's version up to which this file is migrated.
+    pub(crate) version: u32,
     pub(crate) state: ProfileState,
     /// When the user last read each room up to its position, in milliseconds since 1970.
     pub(crate) read_ms: SortedMap<RoomName, u64>,
@@ -480,10 +482,6 @@ pub(crate) struct StoredState {
     /// The name that the node was started with, until the user chooses another.
     #[serde(skip)]
     pub(crate) configured_nick: Option<String>,
-    /// Whether the history was searched for the name that was used under an earlier release.
-    pub(crate) is_nick_taken_over: bool,
-    /// What `chat.cbor`, where earlier releases keep this state, said when it was last imported.
-    pub(crate) taken_over: BTreeMap<String, ReleasedRoom>,
     /// What this state was when it last agreed with the user's other devices.
     #[serde(skip_serializing_if = "Agreed::is_empty")]
     pub(crate) agreed: Agreed,
@@ -515,19 +513,6 @@ impl StoredState {
         let settled = Some(*read_unfolded).max(marks.inbox_read).max(marks.threads.dropped_through());
         plain.min(settled)
     }
-}
-
-/// What the chat of release 0.4 and of the 0.5 preview keeps of a room in `chat.cbor`, apart from the draft.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(default)]
-pub(crate) struct ReleasedRoom {
-    pub(crate) read: Option<Key>,
-    /// `None` marks an entry from the chat of a later release, which has no state to import.
-    pub(crate) muted: Option<BTreeSet<AuthorId>>,
-    /// Its position in the list of joined rooms, or `None` if it is not joined.
-    pub(crate) place: Option<usize>,
-    /// How many messages it had when it was left.
-    pub(crate) hidden_at: u64,
 }
 
 #[cfg(test)]

@@ -17,8 +17,8 @@ use tokio::sync::{Mutex, watch};
 
 use crate::{
     account::{
-        Account, AccountChange, AccountInput, Context, Keys, devices::short_name, effects::Effect, import,
-        intents::IntentKind, rooms::RoomEntry, teams::TeamInput,
+        Account, AccountChange, AccountInput, Context, Keys, devices::short_name, effects::Effect, rooms::RoomEntry,
+        teams::TeamInput,
     },
     model::{error::RoomError, private::PrivateError},
     net::teams::clearance::Clearances,
@@ -26,6 +26,7 @@ use crate::{
         author_key::AuthorKey,
         config::DEFAULT_PROFILE,
         error::Unwritable,
+        migrate::{self, VERSION},
         profile::{Profile, ProfileError},
     },
     room::Retirements,
@@ -33,14 +34,11 @@ use crate::{
 };
 
 const FILE: &str = "account.cbor";
-const VERSION: u32 = 2;
-/// The version that release 0.6 reads. It refuses a later one.
-const FIRST_VERSION: u32 = 1;
-/// The files in which earlier releases kept the account.
-const OLD_PRIVATE_FILE: &str = "private.cbor";
-const OLD_DEVICES_FILE: &str = "devices.cbor";
 /// An empty file that `distchat restore` leaves for the first start.
 const RESTORED_MARKER: &str = "restored";
+/// What the user is told if the account is damaged.
+pub(super) const ROOMS_LOST: &str = "private rooms and direct messages are restored from the history, but their names may \
+     differ, and who was blocked, verified or removed is forgotten";
 
 #[derive(Serialize, Deserialize)]
 struct Stored<T> {
@@ -116,10 +114,7 @@ impl TeamAccess {
 }
 
 impl AccountFile {
-    /// Reads the account, or imports an earlier release's files. Blocks.
-    ///
-    /// Migrate the history first, so that the earlier release refuses the profile. The import removes that release's
-    /// files, without which it would treat nobody as blocked.
+    /// Reads the account, and [migrates](migrate) it. The history must be open already. Blocks.
     pub(super) fn load(
         profile: &Profile,
         has_conversations: bool,
@@ -251,29 +246,15 @@ fn key_created_at(directory: &Path) -> Option<SystemTime> {
 
 /// Saves the account in a profile's directory. Blocks.
 pub(super) fn write(directory: &Path, account: &Account) -> io::Result<()> {
-    let version = version_for(account);
-    saved::write(&directory.join(FILE), &Stored { version, origin: key_created_at(directory), account })
-}
-
-/// Keeps release 0.6 from the accounts that it would harm. It would give an unlisted room away, by copying a retirement from
-/// there into the roster, and would take an intent that it does not know for damage.
-fn version_for(account: &Account) -> u32 {
-    let has_unlisted_room = account.rooms.iter().any(|entry| account.is_unlisted(entry.topic()));
-    let has_new_intent =
-        account.intents.iter().any(|intent| matches!(intent.task, IntentKind::Hides { .. } | IntentKind::Title { .. }));
-    if has_unlisted_room || has_new_intent { VERSION } else { FIRST_VERSION }
+    saved::write(&directory.join(FILE), &Stored { version: VERSION, origin: key_created_at(directory), account })
 }
 
 /// Reads the account of a profile without changing anything. Blocks.
 pub(super) fn peek(directory: &Path) -> io::Result<Account> {
-    if let Some(Stored { account, .. }) = saved::read(&directory.join(FILE))? {
-        return Ok(account);
+    match saved::read(&directory.join(FILE))? {
+        Some(Stored { account, .. }) => Ok(account),
+        None => migrate::account::peek(directory),
     }
-    let private = saved::read(&directory.join(OLD_PRIVATE_FILE))?;
-    let devices = saved::read(&directory.join(OLD_DEVICES_FILE))?;
-    // Callers need the author only for teams, which these releases do not have.
-    let unknown_author = AuthorId([0; 32]);
-    Ok(import::account(unknown_author, private, devices, import::HomesFile::default()))
 }
 
 fn open(directory: &Path, me: AuthorId, warnings: &mut Vec<String>) -> Result<Account, ProfileError> {
@@ -283,26 +264,28 @@ fn open(directory: &Path, me: AuthorId, warnings: &mut Vec<String>) -> Result<Ac
     if header.is_some_and(|header| header.version > VERSION) {
         return Err(ProfileError::Newer(path));
     }
-    let rooms_lost = "private rooms and direct messages are restored from the history, but their names may differ, and who was \
-         blocked, verified or removed is forgotten";
-    let mut has_other_origin = false;
-    let mut account = match read::<Option<Stored<Account>>>(&path, rooms_lost, warnings)? {
-        Some(stored) => {
-            has_other_origin = stored.origin.is_some() && stored.origin != key_created_at(directory);
-            stored.account.for_key(me)
-        }
-        None => import_old_files(directory, me, rooms_lost, warnings)?,
+    let stored: Option<Stored<Account>> = read_or_set_aside(&path, ROOMS_LOST, warnings)?;
+    let origin = stored.as_ref().and_then(|stored| stored.origin);
+    let stored_version = stored.as_ref().map(|stored| stored.version);
+    let mut account = match stored {
+        Some(stored) => migrate::account::upgrade(stored.account.for_key(me), stored.version, &path)?,
+        None => migrate::account::import(directory, me, warnings)?,
     };
+    let is_migrated = match stored_version {
+        Some(version) => version < VERSION,
+        None => account != Account::new(me),
+    };
+
+    let has_other_origin = origin.is_some() && origin != key_created_at(directory);
     let is_copied = has_other_origin || directory.join(RESTORED_MARKER).exists();
     if is_copied && let Ok(change) = handle(&account, AccountInput::Copied, None, None) {
         account = change.account;
     }
 
-    let is_unsaved = is_copied || (!path.exists() && account != Account::new(me));
-    let mut result = if is_unsaved { write(directory, &account) } else { Ok(()) };
+    let mut result = if is_migrated || is_copied { write(directory, &account) } else { Ok(()) };
     if result.is_ok() {
-        // The old files are removed last. After a kill, they are either imported again or ignored.
-        result = remove_old_files(directory);
+        // This comes last, so that a kill loses nothing.
+        result = remove_used_files(directory);
     }
     if let Err(error) = result {
         warnings.push(format!("{} cannot be written ({error}): the next start tries again", path.display()));
@@ -310,35 +293,22 @@ fn open(directory: &Path, me: AuthorId, warnings: &mut Vec<String>) -> Result<Ac
     Ok(account)
 }
 
-/// Builds the account from the files of an earlier release, if there are any.
-fn import_old_files(
-    directory: &Path,
-    me: AuthorId,
-    rooms_lost: &str,
-    warnings: &mut Vec<String>,
-) -> Result<Account, ProfileError> {
-    let lost = "your other devices count as copies of this profile until `distchat devices` accepts them on both sides";
-    let devices_path = directory.join(OLD_DEVICES_FILE);
-    let owner: import::DevicesOwner = read(&devices_path, lost, warnings)?;
-    let devices = if owner.author == Some(me) { read(&devices_path, lost, warnings)? } else { Default::default() };
-    // Damage to this file is reported when the homes are loaded.
-    let homes = saved::read(&directory.join("homes.cbor")).unwrap_or_default();
-    let private = read(&directory.join(OLD_PRIVATE_FILE), rooms_lost, warnings)?;
-    Ok(import::account(me, private, devices, homes))
-}
-
-fn remove_old_files(directory: &Path) -> io::Result<()> {
-    for name in [OLD_PRIVATE_FILE, OLD_DEVICES_FILE, RESTORED_MARKER] {
-        let path = directory.join(name);
-        if path.exists() {
-            durable::remove(&path)?;
-        }
+/// Removes the files whose content is in the saved account.
+fn remove_used_files(directory: &Path) -> io::Result<()> {
+    migrate::account::remove_imported_files(directory)?;
+    let marker = directory.join(RESTORED_MARKER);
+    if marker.exists() {
+        durable::remove(&marker)?;
     }
     Ok(())
 }
 
 /// Reads a file. A damaged one is moved aside, with a warning that ends in `lost`.
-fn read<T: DeserializeOwned + Default>(path: &Path, lost: &str, warnings: &mut Vec<String>) -> Result<T, ProfileError> {
+pub(super) fn read_or_set_aside<T: DeserializeOwned + Default>(
+    path: &Path,
+    lost: &str,
+    warnings: &mut Vec<String>,
+) -> Result<T, ProfileError> {
     match saved::read(path) {
         Ok(content) => Ok(content),
         Err(error) if error.kind() == ErrorKind::InvalidData => {
@@ -372,48 +342,4 @@ fn host_name() -> Option<String> {
     }
     let output = std::process::Command::new("hostname").output().ok()?;
     String::from_utf8(output.stdout).ok()
-}
-
-#[cfg(test)]
-mod tests {
-    use distchat_crdt::{RoomName, team::TeamId};
-
-    use super::*;
-    use crate::{
-        account::{intents::Intent, names::SecretName},
-        model::post::PostToken,
-    };
-
-    fn written_version(account: &Account) -> u32 {
-        let directory = tempfile::tempdir().unwrap();
-        write(directory.path(), account).unwrap();
-        assert_eq!(open(directory.path(), account.me, &mut Vec::new()).unwrap(), *account);
-        let stored: Option<Stored<Account>> = saved::read(&directory.path().join(FILE)).unwrap();
-        stored.unwrap().version
-    }
-
-    fn account_with(room: RoomName) -> Account {
-        let input = AccountInput::Adopt(room.into(), Arc::default());
-        handle(&Account::new(AuthorId([1; 32])), input, None, None).unwrap().account
-    }
-
-    #[test]
-    fn version_rises_only_for_unlisted_rooms_and_new_intents() {
-        let team = TeamId([2; 32]);
-        let label = RoomName::parse("deal").unwrap();
-        let unlisted = team.unlisted_room(&label, None, &[3; 14]).unwrap();
-        assert_eq!(written_version(&account_with(unlisted)), 2);
-
-        let listed = team.room(&label, None, &[3; 17]).unwrap();
-        let mut account = account_with(listed.clone());
-        assert_eq!(written_version(&account), 1);
-
-        let room = SecretName::from(listed);
-        let hides = IntentKind::Hides { room: room.clone(), successor: room.clone() };
-        let title = IntentKind::Title { room: room.clone(), successor: room };
-        for task in [hides, title] {
-            account.intents = vec![Intent { token: PostToken([0; 16]), task }];
-            assert_eq!(written_version(&account), 2);
-        }
-    }
 }

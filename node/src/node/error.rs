@@ -111,8 +111,6 @@ pub(super) enum NodeError {
     DeletionUnsaved(Unwritable),
     #[error(transparent)]
     Unwritable(Unwritable),
-    #[error("{} cannot be used: {error}", path.display())]
-    Unusable { path: PathBuf, error: io::Error },
     /// A decision for the user's other devices cannot be encoded.
     #[error(transparent)]
     Decision(ciborium::ser::Error<io::Error>),

@@ -15,6 +15,7 @@ pub(crate) mod error;
 mod homes;
 mod inbox;
 pub mod inspect;
+mod migrate;
 mod observer;
 mod opening;
 mod private;

@@ -27,6 +27,7 @@ use super::{
     error::{StartError, StartErrorKind},
     homes::{self, HomeNetworks},
     inbox::Inbox,
+    migrate::state::StateMigration,
     observer::Observer,
     opening::{Launcher, Opener, Periods, Turns},
     private::Private,
@@ -34,7 +35,7 @@ use super::{
     registry::OpenRooms,
     rooms::stored::StoredRooms,
     services::Services,
-    state::{UserState, takeover::take_over_nick},
+    state::UserState,
     supervisor::Supervisor,
     teams::{TeamDriver, Teams},
     wiring::Wiring,
@@ -74,13 +75,6 @@ impl Node {
         let inner = &self.inner;
         let shared = &inner.shared;
         let services = &inner.services;
-        if let Some(directory) = self.directory() {
-            let default_nick = shared.default_nick.as_deref();
-            let taken_over = take_over_nick(&shared.state, &shared.store, directory, inner.author, default_nick).await;
-            if let Err(error) = taken_over {
-                tracing::warn!(%error, "the last name is looked up again at the next start");
-            }
-        }
         // From here on, rooms can reach the node's parts.
         shared.overlay.get_or_init(|| Arc::<NodeParts>::downgrade(inner));
         // Even the shortest command erases what has expired. If that fails, `Periods::run` tries again and tells users.
@@ -132,8 +126,23 @@ async fn assemble(builder: Builder) -> Result<Node, StartError> {
     let data_dir = config.data_dir.clone();
     let opened =
         tokio::task::spawn_blocking(move || open(memory, &name, data_dir, file_settings.quota, conversations)).await;
-    let OpenedProfile { profile, store, period_stores, book, public_rooms, account, state, catalog, warnings } =
-        opened.map_err(|_| StartErrorKind::Thread)??;
+    let OpenedProfile {
+        profile,
+        store,
+        period_stores,
+        book,
+        public_rooms,
+        account,
+        state,
+        state_migration,
+        catalog,
+        mut warnings,
+    } = opened.map_err(|_| StartErrorKind::Thread)??;
+    let default_nick = account.read().devices.default_nick(nick_of_profile(&config.profile));
+    if let Some(migration) = state_migration {
+        let warning = migration.apply(&state, &store, account.me(), default_nick.as_deref()).await;
+        warnings.extend(warning);
+    }
     fill_in_state(&state, config.nick, &account);
 
     // Start the network.
@@ -187,7 +196,6 @@ async fn assemble(builder: Builder) -> Result<Node, StartError> {
     };
 
     // Gather what all rooms share.
-    let default_nick = account.read().devices.default_nick(nick_of_profile(&config.profile));
     let shared = Arc::new(RoomContext {
         store,
         periods: Arc::new(period_stores),
@@ -352,11 +360,12 @@ struct OpenedProfile {
     public_rooms: Saved<PublicRooms>,
     account: AccountFile,
     state: Saved<StoredState>,
+    state_migration: Option<StateMigration>,
     catalog: Catalog,
     warnings: Vec<String>,
 }
 
-/// Opens the profile and its history. This blocks.
+/// Opens the profile and its history, in the order that [`super::migrate`] needs. This blocks.
 fn open(
     memory: bool,
     name: &str,
@@ -374,9 +383,25 @@ fn open(
     let (book, addresses_lost) = AddressBook::load(profile.dir());
     let (public_rooms, homes_lost) = homes::load(profile.dir());
     let (state, state_lost) = super::state::load(profile.dir());
+    let state_version = state.read().version;
+    let state_migration = match profile.dir() {
+        Some(directory) => StateMigration::read(directory, state_version)?,
+        None => None,
+    };
     let (catalog, unlisted) = Catalog::load(profile.dir(), file_quota);
     warnings.extend([addresses_lost, homes_lost, state_lost].into_iter().flatten().chain(unlisted));
-    Ok(OpenedProfile { profile, store, period_stores, book, public_rooms, account, state, catalog, warnings })
+    Ok(OpenedProfile {
+        profile,
+        store,
+        period_stores,
+        book,
+        public_rooms,
+        account,
+        state,
+        state_migration,
+        catalog,
+        warnings,
+    })
 }
 
 /// Saves the profile's state until `stop`. If that fails, users get a warning.

@@ -65,6 +65,7 @@ pub(crate) use self::files::{Selection, StoredFile};
 use self::queue::{Queued, WriterTask};
 use self::repair::{file_watch::FileWatch, scrub::Step, suspects::SuspectRooms};
 use self::rows::RoomReader;
+pub(crate) use self::schema::SCHEMA_VERSION;
 use crate::model::{error::SearchError, post::PostToken};
 pub(crate) use error::{Closed, StoreError};
 pub(crate) use mail::{MessageLocation, Stage};

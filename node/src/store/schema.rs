@@ -29,7 +29,9 @@ const APPLICATION: i64 = 0x4443_6874;
 /// | `40 * (kind = 3)` | skips that key in a reply, to get to its text |
 /// | `time >> 16` | milliseconds since 1970, without the clock's counter |
 /// | `kind` | 0 text, 1 nick, 2 action, 3 reply, 4 reaction, 5 topic, 8 envelope: see [`distchat_crdt::kind`] |
-pub(super) const VERSIONS: [&str; 13] = [V1, V2, V3, V4, V5, V6, V7, V8, V9, V10, V11, V12, V13];
+pub(super) const VERSIONS: [&str; 14] = [V1, V2, V3, V4, V5, V6, V7, V8, V9, V10, V11, V12, V13, V14];
+/// The version of the newest schema, which is also that of the whole profile: see `node/migrate/`.
+pub(crate) const SCHEMA_VERSION: u32 = VERSIONS.len() as u32;
 const NEWEST: i32 = VERSIONS.len() as i32;
 
 /// The first tables.
@@ -314,6 +316,11 @@ CREATE TABLE IF NOT EXISTS inbox (
     PRIMARY KEY (room, time, id)
 ) WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS inbox_scan (room INTEGER PRIMARY KEY, no INTEGER NOT NULL, stamp INTEGER NOT NULL);
+";
+
+/// From here on, the account and the state have the schema's version. The view only tells this schema from the previous one.
+const V14: &str = "
+CREATE VIEW IF NOT EXISTS shared_version AS SELECT 14 AS since;
 ";
 
 /// The page size of a new history. One message changes a page in each of six to eight tables and indexes, so this decides what

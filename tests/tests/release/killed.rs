@@ -83,3 +83,14 @@ fn release_0_6() {
     let commands: [&[&str]; 3] = [&["history", "acme/general"], &["contacts"], &["team", "members", "acme"]];
     lan.on(0, || assert_survives_kills(&released, &commands));
 }
+
+#[test]
+#[ignore = "slow"]
+fn release_0_8() {
+    // The profile has the address of a relay, so it gets a network of its own.
+    let Some(lan) = skip::loopback_or_skip() else { return };
+    unpack("release-0.8", lan.host(0));
+    let released = lan.host(0).data_dir().join("ann");
+    let commands: [&[&str]; 3] = [&["history", "p/board"], &["contacts"], &["team", "members", "acme"]];
+    lan.on(0, || assert_survives_kills(&released, &commands));
+}

@@ -134,6 +134,25 @@ fn lapsed_room_gets_nothing_new() {
 
 #[test]
 #[ignore = "slow"]
+fn rooms_are_kept_after_a_return_from_before_they_could_lapse() {
+    let Some(lan) = host() else { return };
+    let cyd = next_day(&lan, "cyd");
+    // An account from that time lacks this field, so it gets a name that means nothing.
+    let field = b"lets_rooms_lapse";
+    let path = cyd.profile_dir().join("account.cbor");
+    let mut account = fs::read(&path).unwrap();
+    let position = account.windows(field.len()).position(|bytes| bytes == field).unwrap();
+    account[position] = b'_';
+    fs::write(&path, account).unwrap();
+
+    // The first start migrates the account, and the next ones read the result.
+    output(&cyd, &["contacts"]);
+    attempt(&cyd, &["send", HR, "still here", "--yes"]);
+    assert!(has_text(&texts(&cyd, HR), "still here"));
+}
+
+#[test]
+#[ignore = "slow"]
 fn move_outside_a_team_waits_unless_dismissed() {
     let Some(lan) = host() else { return };
     let ann = next_day(&lan, "ann");

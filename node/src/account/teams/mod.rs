@@ -73,9 +73,6 @@ pub(crate) struct TeamRecord {
     pub(crate) mail: Mail,
     #[serde(default)]
     claims: Claims,
-    /// False in the account of an earlier release, until [`returning::upgrade`].
-    #[serde(default)]
-    lets_rooms_lapse: bool,
     /// The messages by which the user's earlier keys are retired, until the roster has them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     unpublished_retirements: Vec<Vec<u8>>,
@@ -130,7 +127,6 @@ impl TeamRecord {
             forgotten: BTreeSet::new(),
             mail: Mail::default(),
             claims: Claims::default(),
-            lets_rooms_lapse: true,
             unpublished_retirements: Vec::new(),
         }
     }

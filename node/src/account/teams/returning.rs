@@ -11,7 +11,7 @@ use distchat_crdt::{AuthorId, Topic, team::TeamId};
 
 use super::{TeamRecord, adding};
 use crate::{
-    account::{Account, Step, observed::Observed, rooms::RoomEntry},
+    account::{Account, Context, Step, observed::Observed, rooms::RoomEntry},
     model::team::returns::{self, Return},
 };
 
@@ -50,9 +50,25 @@ impl Account {
         self.is_unlisted(room) && record.is_some_and(|record| self.lapsed_in(record).contains(&room))
     }
 
+    /// Reinstates all lapsed rooms of these teams, and tells their members that the user is still there.
+    pub(crate) fn with_rooms_reinstated(self, teams: &[TeamId], context: Context<'_>) -> Self {
+        let me = self.me;
+        let mut step = Step { account: self, context, room: None, warnings: Vec::new() };
+        for &team in teams {
+            let Some(record) = step.account.teams.get(team) else { continue };
+            for room in step.account.lapsed_in(record) {
+                reinstate(&mut step.account, team, room);
+                let joined = step.account.rooms.get(room).filter(|entry| entry.is_joined());
+                if let Some(name) = joined.map(|entry| entry.name.clone()) {
+                    adding::intend_adding(&mut step, name, vec![me], Vec::new());
+                }
+            }
+        }
+        step.account
+    }
+
     fn lapsed_in(&self, record: &TeamRecord) -> Vec<Topic> {
-        let last_return = if record.lets_rooms_lapse { record.last_return(self.me) } else { None };
-        let Some(last_return) = last_return else { return Vec::new() };
+        let Some(last_return) = record.last_return(self.me) else { return Vec::new() };
         let of_team = self.rooms.iter().filter(|entry| entry.team == Some(record.id()));
         let from_before = of_team.filter(|entry| !entry.has_spent(last_return.id));
         from_before.map(RoomEntry::topic).filter(|room| self.is_unlisted(*room)).collect()
@@ -86,24 +102,5 @@ pub(super) fn reinstate_invited(account: &mut Account, observed: &Observed) {
     }
     for (team, room) in reinstated {
         reinstate(account, team, room);
-    }
-}
-
-/// Takes over an earlier release's account. Whoever has returned with that release keeps their rooms, and tells the members so.
-pub(in crate::account) fn upgrade(step: &mut Step<'_>) {
-    let me = step.account.me;
-    let outdated = step.account.teams.iter().filter(|record| !record.lets_rooms_lapse);
-    let teams: Vec<TeamId> = outdated.map(TeamRecord::id).collect();
-    for team in teams {
-        let record = step.account.teams.get_or_add(team);
-        record.lets_rooms_lapse = true;
-        let record = record.clone();
-        for room in step.account.lapsed_in(&record) {
-            reinstate(&mut step.account, team, room);
-            let joined = step.account.rooms.get(room).filter(|entry| entry.is_joined());
-            if let Some(name) = joined.map(|entry| entry.name.clone()) {
-                adding::intend_adding(step, name, vec![me], Vec::new());
-            }
-        }
     }
 }

@@ -3,7 +3,6 @@
 //! A change holds at once, also if the disk is full, and is saved in the background. Aliases and blocks must be on disk
 //! first, so they are in the [account](crate::account).
 
-pub(super) mod takeover;
 #[cfg(test)]
 mod tests;
 
@@ -32,7 +31,7 @@ use crate::{
     util::{saved::Saved, time::now_ms},
 };
 
-const FILE: &str = "state.cbor";
+pub(super) const FILE: &str = "state.cbor";
 /// How long a reading position may wait for the disk. It changes with every line on the screen.
 const READ_DELAY: Duration = Duration::from_secs(10);
 /// How many of a room's newest lines are searched for unread ones, at each attempt.
@@ -40,14 +39,10 @@ const UNREAD_SEARCH_DEPTHS: [usize; 3] = [100, 1_000, 10_000];
 /// How many advances of a reading position are remembered.
 const MAX_REMEMBERED_ADVANCES: usize = 256;
 
-/// Reads the state of a profile, and takes over what an earlier release has changed. Returns a warning if the state is lost. Blocks.
+/// Reads the state of a profile. Returns a warning if the state is lost. Blocks.
 pub(super) fn load(directory: Option<&Path>) -> (Saved<StoredState>, Option<String>) {
     let lost = "your name for new rooms, the list of joined rooms, reading positions and mutes are lost";
-    let (saved, warning) = Saved::load(directory, FILE, lost);
-    if let Some(directory) = directory {
-        saved.edit(|stored| takeover::apply_chat_file(stored, directory));
-    }
-    (saved, warning)
+    Saved::load(directory, FILE, lost)
 }
 
 /// Applies a change, and tells front ends. Must be called under the state's lock, so that their copies

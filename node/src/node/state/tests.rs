@@ -1,12 +1,10 @@
 use std::{collections::BTreeMap, fs, path::PathBuf, time::Duration};
 
+use ciborium::cbor;
 use distchat_crdt::{AuthorId, Key, RoomName};
 use tempfile::TempDir;
 
-use crate::{
-    Builder, Event, GuestId, Node, Post, ProfileState, Room, StateChange, Update, model::state::ReleasedRoom,
-    util::saved,
-};
+use crate::{Builder, Event, GuestId, Node, Post, ProfileState, Room, StateChange, Update, util::saved};
 
 const EVE: AuthorId = AuthorId([7; 32]);
 
@@ -29,11 +27,11 @@ impl Profile {
         self.0.path().join("default").join(name)
     }
 
-    /// Writes `chat.cbor` like a released chat, with each room's place and whether Eve is muted.
+    /// Writes a `chat.cbor` that has the state, with each room's place and whether Eve is muted.
     fn released_chat(&self, rooms: &[(&str, Option<usize>, bool)]) {
-        let room = |(name, place, is_muted): &(&str, _, bool)| {
-            let muted = Some(is_muted.then_some(EVE).into_iter().collect());
-            (name.to_string(), ReleasedRoom { read: Some(Key::MIN), muted, place: *place, hidden_at: 0 })
+        let room = |(name, place, is_muted): &(&str, Option<usize>, bool)| {
+            let muted: Vec<AuthorId> = is_muted.then_some(EVE).into_iter().collect();
+            (name.to_string(), cbor!({"read" => Key::MIN, "muted" => muted, "place" => place}).unwrap())
         };
         let rooms: BTreeMap<_, _> = rooms.iter().map(room).collect();
         saved::write(&self.file("chat.cbor"), &BTreeMap::from([("rooms", rooms)])).unwrap();
@@ -120,9 +118,10 @@ async fn unread_count_follows_position_and_mutes() {
 }
 
 #[tokio::test]
-async fn released_chat_is_taken_over_whenever_it_has_changed_something() {
+async fn released_chat_is_taken_over() {
     let profile = Profile::new();
     profile.start().await.shutdown().await;
+    fs::remove_file(profile.file("state.cbor")).unwrap();
     profile.released_chat(&[("a", Some(1), true), ("b", Some(0), true), ("left", None, false)]);
     let node = profile.start().await;
     assert_eq!(node.state().joined, [name("b"), name("a")]);
@@ -131,12 +130,9 @@ async fn released_chat_is_taken_over_whenever_it_has_changed_something() {
     node.leave_room(&name("a")).await.unwrap_err();
     node.shutdown().await;
 
-    profile.released_chat(&[("a", Some(2), true), ("b", Some(0), false), ("left", Some(1), false)]);
-    let beside = ProfileState::beside_released_node(&profile.file(""), Some(&mute("c", EVE, true))).unwrap();
     let node = profile.start().await;
-    assert_eq!(node.state(), beside);
-    assert_eq!(beside.joined, [name("b"), name("left")]);
-    assert_eq!(["a", "b", "c"].map(|room| node.is_muted(&name(room), EVE)), [false, false, true]);
+    assert_eq!(node.state().joined, [name("b")]);
+    assert_eq!(["a", "b"].map(|room| node.is_muted(&name(room), EVE)), [false, true]);
     node.shutdown().await;
 }
 

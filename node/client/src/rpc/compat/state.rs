@@ -1,13 +1,13 @@
 //! A node before 0.5 keeps no state of the profile, so its clients do that in its place. Only the client that makes a change
 //! learns of it at once.
 
-use distchat_node::{Key, Page, Post, ProfileState, RoomError, RoomName, StateChange, Unread, Update};
+use distchat_node::{Key, Page, Post, ProfileState, RoomError, RoomName, StateChange, Unread};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use serde::Deserialize;
 use serde_json::Value;
 
-use crate::rpc::{Client, Notification, Problem, Room, encode};
+use crate::rpc::{Client, Problem, Room, encode};
 
 /// How many of a room's newest lines are searched for unread ones.
 const SEARCHED_LINES: usize = 1_000;
@@ -60,20 +60,9 @@ async fn read_state(client: &Client) -> Result<ProfileState, Problem> {
     access_state(client, None).await
 }
 
-/// Returns the state in the profile's directory, after making the change, if any, and reporting it to this client.
-async fn access_state(client: &Client, change: Option<StateChange>) -> Result<ProfileState, Problem> {
-    let directory = client.directory().map(ToOwned::to_owned).unwrap_or_default();
-    let update = change.clone();
-    let result = tokio::task::spawn_blocking(move || ProfileState::beside_released_node(&directory, change.as_ref()));
-    let state = result.await.map_err(|error| Problem::new("crashed", error.to_string()))??;
-    if let Some(remote) = client.remote() {
-        remote.profile.send_replace(state.clone());
-        // An error only means that nobody listens.
-        if let Some(change) = update {
-            let _ = remote.notifications.send(Notification::Update(Update::State(change)));
-        }
-    }
-    Ok(state)
+/// Only a node keeps the profile's state.
+async fn access_state(_client: &Client, _change: Option<StateChange>) -> Result<ProfileState, Problem> {
+    Err(Problem::new("node-too-old", "restart the running node"))
 }
 
 /// Posts the user's name in a room where they have none yet. Conversations are skipped: a post would begin them.
