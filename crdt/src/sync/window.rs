@@ -48,8 +48,6 @@ pub(super) struct Window {
     latency: Duration,
     /// Like `latency`, but it falls only slowly: on a congested link, quick answers alternate with long stalls.
     peak_latency: Duration,
-    /// The length of the last page that was over its limit, or 0 if none was. Release 0.4 does not know page limits.
-    oversize: usize,
     /// How many bytes have been delivered in either direction.
     delivered: usize,
     /// The numbers of the last request, and of the last one that was answered with a page.
@@ -85,19 +83,13 @@ impl Window {
         (self.bytes / pages).clamp(MIN_PAGE, if self.is_long() { LONG_LINK_PAGE } else { MAX_PAGE })
     }
 
-    /// How many bytes one request is expected to move.
-    pub(super) fn bytes_per_request(&self) -> usize {
-        self.page_limit().max(self.oversize)
-    }
-
     /// How many requests may be in flight.
     pub(super) fn max_requests(&self) -> usize {
-        let keeps_page_limit = self.oversize == 0;
         // With one request the link idles for a round trip after each page. That matters unless a page takes far longer.
         let idling_matters = self.round_trip() * 20 > self.latency;
         let most = if self.is_long() { MAX_REQUESTS } else { PAGES_PER_WINDOW };
-        let least = if keeps_page_limit && idling_matters { 2 } else { 1 };
-        (self.bytes / self.bytes_per_request()).clamp(least, most)
+        let least = if idling_matters { 2 } else { 1 };
+        (self.bytes / self.page_limit()).clamp(least, most)
     }
 
     /// The bytes of the window that are travelling, rather than waiting in a queue. Of the target time,
@@ -141,10 +133,6 @@ impl Window {
         let mut bytes = sent.offered + length(response);
         if let Response::Page(page) = response {
             self.numbers.acknowledged = sent.number;
-            // A single message may exceed any limit.
-            if bytes > sent.page_limit.max(MAX_MESSAGE) {
-                self.oversize = bytes;
-            }
             // A full page ends before its limit if the next message is long. The unused space counts as delivered, because
             // only delivered bytes let the window grow.
             let is_full = !page.cuts.is_empty();

@@ -23,10 +23,9 @@ const TIPS_PER_MESSAGE: usize = 128;
 pub(crate) const MAX_MESSAGES: usize = 24;
 /// How the text begins that tells those outside of a team where a room continues.
 pub(crate) const FAREWELL: &str = "This room continues as ";
-/// The farewell in a private room that has got a successor, if nobody was removed.
-pub(super) const MOVED_ON: &str = "I have moved on to a new room, and no longer write here.";
-/// How that farewell begins if somebody was removed.
-pub(super) const MOVED_ON_WITHOUT: &str = "I have moved on to a new room without ";
+/// How the farewells begin that histories have after a move to a successor. They are only read.
+const MOVED_ON: &str = "I have moved on to a new room, and no longer write here.";
+const MOVED_ON_WITHOUT: &str = "I have moved on to a new room without ";
 
 /// Returns the bodies of the cut of one room or period. There is at least one.
 pub(crate) fn bodies(part: &Mark, tips: &[AuthorTip]) -> Vec<Vec<u8>> {

@@ -11,23 +11,22 @@ use distchat_crdt::{
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Account, cut, invitations, members, moves,
+    Account, invitations, members, moves,
     names::{Mark, SecretName},
-    observed::{Observed, People},
+    observed::Observed,
     planted::Bug,
     rooms::RoomEntry,
     teams::{self, adding},
 };
 use crate::model::{
-    inbox::hints,
     kinds::ADDED,
     post::PostToken,
     private::{Standing, Trust},
     team::added,
 };
 
-/// How many removed members the farewell text lists by name.
-const MAX_NAMED: usize = 20;
+/// Follows the move from a public room, where a node shows no move by itself.
+const MOVED_TO_PRIVATE: &str = "I have moved on to a private room, with those whom I have invited.";
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Intent {
@@ -121,9 +120,8 @@ impl Intent {
         match (&self.task, entry) {
             (IntentKind::Announce { room, successor, left_out }, _) => {
                 post(room, kind::MOVED, Moved { successor: *successor, left_out: left_out.clone() }.body());
-                // Older releases show no move, so a text follows. A room that forgets needs none: they cannot join one.
-                if room.expose().lifetime().is_none() {
-                    post(room, kind::TEXT, farewell(room, left_out, &observed.people).into_bytes());
+                if room.expose().is_public() {
+                    post(room, kind::TEXT, MOVED_TO_PRIVATE.into());
                 }
             }
             (IntentKind::Invite { room, invited, to, .. }, Some(entry)) if room.looks_unlisted => {
@@ -147,7 +145,6 @@ impl Intent {
                 let invitees = to.iter().copied().filter(may_be_added);
                 for conversation in invitees.filter_map(|to| account.rooms.conversation_with(to)) {
                     post(&conversation.name, kind::INVITATION, invitation.body());
-                    post(&conversation.name, kind::TEXT, added::UPDATE_HINT.into());
                 }
             }
             (IntentKind::Invite { room, replaces, invited, to }, Some(entry)) => {
@@ -158,24 +155,19 @@ impl Intent {
                 };
                 let invitees = to.iter().filter(|to| members::may_be_invited(account, observed, **to));
                 for conversation in invitees.filter_map(|to| account.rooms.conversation_with(*to)) {
-                    // The relay goes in a message of its own, so that older releases still read the invitation. A room
-                    // without a relay needs that message only to take back an earlier one.
+                    // The relay goes in a message of its own. A room without a relay needs that message only to take
+                    // back an earlier one.
                     let needs_via = entry.via.relay.is_some() || !observed.vias(room, conversation.topic()).is_empty();
                     if needs_via {
                         post(&conversation.name, kind::VIA, via(entry));
                     }
                     post(&conversation.name, kind::INVITATION, invitation.body());
-                    if let Some(hint) = update_hint(room) {
-                        post(&conversation.name, kind::TEXT, hint.into());
-                    }
                 }
             }
             (IntentKind::InviteToTeam { room, invitation }, Some(entry))
                 if entry.standing() != Some(Standing::Blocked) =>
             {
                 post(room, kind::INVITATION, teams::invitations::body(invitation));
-                let hint = hints::for_team(&invitation.label);
-                post(room, kind::TEXT, hint.into());
             }
             // A removed member must not learn a relay's address. A proposal to use no relay has none, so it is always posted.
             (IntentKind::Propose(room), Some(entry))
@@ -210,31 +202,6 @@ pub(super) fn withdraw_invitations(before: &Account, after: &mut Account) {
         !has_got_successor
     });
     after.intents = intents;
-}
-
-pub(super) fn farewell(room: &SecretName, left_out: &[AuthorId], people: &People) -> String {
-    if room.expose().is_public() {
-        return "I have moved on to a private room, with those whom I have invited.".to_owned();
-    }
-    if left_out.is_empty() {
-        return cut::MOVED_ON.to_owned();
-    }
-    let name = |author: &AuthorId| match people.person(*author).nick {
-        Some(nick) if nick != author.short() => format!("{nick} ({})", author.short()),
-        _ => author.short(),
-    };
-    let mut names: Vec<String> = left_out.iter().take(MAX_NAMED).map(name).collect();
-    if left_out.len() > MAX_NAMED {
-        names.push("others".to_owned());
-    }
-    format!("{}{}, who can still read this one.", cut::MOVED_ON_WITHOUT, names.join(", "))
-}
-
-/// Returns a text to send with the invitation to a room that forgets, because older releases ignore such invitations.
-fn update_hint(room: &SecretName) -> Option<String> {
-    let label = room.expose().label();
-    let lifetime = room.expose().lifetime()?;
-    Some(hints::for_disappearing_room(label, lifetime))
 }
 
 pub(super) fn finish(account: &mut Account, tokens: &[PostToken]) {

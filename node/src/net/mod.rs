@@ -65,6 +65,7 @@ use distchat_crdt::{
 use libp2p::{Multiaddr, PeerId};
 use tokio::sync::{mpsc, oneshot, watch};
 
+use crate::model::private::gap::Lacked;
 use crate::util::poller::Poller;
 pub(crate) use address::tcp;
 pub use counters::Counters;
@@ -261,7 +262,7 @@ enum NetCommand {
     Gaps {
         peer: PeerId,
         topic: Topic,
-        reply: oneshot::Sender<relay::gaps::PeerGaps>,
+        reply: oneshot::Sender<Lacked>,
     },
     Signs {
         handle: u32,
@@ -501,7 +502,7 @@ impl Network {
     }
 
     /// Asks a peer of which times it may lack a room's messages. Returns `None` if that fails.
-    pub(crate) async fn ask_gaps(&self, peer: PeerId, topic: Topic) -> Option<relay::gaps::PeerGaps> {
+    pub(crate) async fn ask_gaps(&self, peer: PeerId, topic: Topic) -> Option<Lacked> {
         self.ask(|reply| NetCommand::Gaps { peer, topic, reply }).await
     }
 

@@ -400,7 +400,7 @@ impl Server {
         self.served.send_if_modified(|served| served.insert(peer));
         self.note_change(&peer);
         let keep = u32::try_from(limits.keep.as_secs()).unwrap_or(u32::MAX);
-        Response::Welcome { mailbox: self.shared.mailbox.id, keep: Some(keep), max_file: max_file(&limits) }
+        Response::Welcome { mailbox: self.shared.mailbox.id, keep, max_file: max_file(&limits) }
     }
 
     fn send_news(&mut self, peer: &PeerId) {

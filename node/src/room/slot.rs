@@ -150,8 +150,6 @@ pub(crate) struct RoomPeer {
     pub(crate) peer: PeerId,
     pub(crate) author: AuthorId,
     pub(crate) clock_offset_ms: Option<i64>,
-    /// Whether it was found to hold the same messages since it connected.
-    pub(crate) has_synced: bool,
 }
 
 /// Where the answer to a command goes.

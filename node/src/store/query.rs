@@ -449,7 +449,7 @@ fn pinned(
 }
 
 /// Reads a line from a row (time, id, bytes, arrived, late). Returns `None` if the bytes do not match the key,
-/// and for the hint that is only for release 0.6.
+/// and for the hint that may follow an invitation.
 pub(super) fn line(reader: &RoomReader<'_>, row: &Row<'_>) -> Result<Option<StoredMessage>, StoreError> {
     let Some(message) = reader.message(row, 2) else { return Ok(None) };
     if is_update_hint(&message) && is_conversation(reader)? {

@@ -49,7 +49,7 @@ const SIZES: &str = "SELECT name, coalesce(
     FROM room ORDER BY name";
 
 /// The number of lines of each author: all their messages, less one for each that is no line. The latter are all in
-/// indexes, so this need not read the whole room. Only conversations with an invitation are read, for their hints to release 0.6.
+/// indexes, so this need not read the whole room. Only conversations with an invitation are read, for an [`UPDATE_HINT`].
 static LINES: LazyLock<String> = LazyLock::new(|| {
     let is_line = &*IS_LINE;
     let body = body_start(UPDATE_HINT.len() + 1);

@@ -162,7 +162,7 @@ async fn added_colleague_gets_members_and_news_but_no_direct_message() {
         if let Some(Event::Warning { message, .. }) = update.into_event()
             && message.contains("bob is back in the team")
         {
-            assert!(message.ends_with("has release 0.7: deal; bob (former), cyd"), "{message}");
+            assert!(message.ends_with("and group messages: deal; bob (former), cyd"), "{message}");
             break;
         }
     }

@@ -128,7 +128,7 @@ fn removed_member_reads_nothing_new_and_an_absent_one_follows() {
     assert_eq!(wait_event(&cem, "invited")["from"]["nick"], "ann");
     cem.ask("/accept", "joined");
     assert_eq!(room_of(&cem, "without eve"), "p/team");
-    assert_eq!(texts(cem.launch(), "p/team-old").len(), 5, "the old room stays readable, with a line about the move");
+    assert_eq!(texts(cem.launch(), "p/team-old").len(), 4, "the old room stays readable");
     let refused = cem.launch().clone().without_rooms().options(["send", "p/team-old", "out of habit"]).run(b"");
     assert_eq!(refused.code, Some(1), "{refused:?}");
     assert!(refused.stderr.concat().contains("has moved to a new room"), "{refused:?}");

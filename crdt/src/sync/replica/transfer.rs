@@ -230,9 +230,8 @@ impl Replica {
     pub(super) fn may_ask(&self, peer: &Peer) -> bool {
         let Some(transfer) = &self.asking.transfer else { return false };
         let Some(state) = self.peers.get(peer) else { return false };
-        let bytes_in_flight = |peer: &Peer| {
-            self.peers.get(peer).map_or(0, |state| state.window.bytes_per_request()) * self.in_flight_to(peer)
-        };
+        let bytes_in_flight =
+            |peer: &Peer| self.peers.get(peer).map_or(0, |state| state.window.page_limit()) * self.in_flight_to(peer);
         let peers = transfer.peers();
         let window = &state.window;
         let bytes_of_peer = bytes_in_flight(peer);
@@ -240,8 +239,8 @@ impl Replica {
         let max_requests = if self.is_careful(peer) { 1 } else { window.max_requests() };
         let max_bytes = if self.is_talking() { MAX_PAGE.max(window.travelling_bytes()) } else { MAX_WINDOW };
         self.in_flight_to(peer) < max_requests
-            && bytes_of_peer + window.bytes_per_request() <= MAX_WINDOW / peers.len()
-            && bytes_of_all + window.bytes_per_request() <= max_bytes
+            && bytes_of_peer + window.page_limit() <= MAX_WINDOW / peers.len()
+            && bytes_of_all + window.page_limit() <= max_bytes
             && !self.is_behind()
     }
 

@@ -168,7 +168,7 @@ async fn meet(links: &[Link], mut peer: ObservedPeer, ports: Ports) -> ObservedP
         let ((), transfer) = futures::join!(test_with_helper(&mut peer, &mut helper, links, link, ports), transfer);
         peer.transfer = transfer;
     } else if peer.met().is_some() {
-        peer.help = Some(Err(NoHelp::TooOld));
+        peer.help = Some(Err(NoHelp::NotOffered));
     } else if peer.on_link {
         let ip = peer.ip;
         peer.answers_arp = spawn_blocking(move || answers_arp(ip)).await.ok().flatten();
@@ -265,7 +265,7 @@ async fn ask(helper: &mut Prober, request: Request) -> Result<Answer, NoHelp> {
     match helper.ask(request).await {
         Ok(Answer::Refused(refusal)) => Err(NoHelp::Refused(refusal)),
         Ok(answer) => Ok(answer),
-        Err(AskError::Unknown) => Err(NoHelp::TooOld),
+        Err(AskError::Unknown) => Err(NoHelp::NotOffered),
         Err(AskError::Lost(why)) => Err(NoHelp::Lost(why)),
     }
 }

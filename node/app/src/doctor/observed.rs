@@ -129,8 +129,8 @@ pub(crate) struct ObservedPeer {
 /// Why a peer did not help.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum NoHelp {
-    /// It runs an older version, which cannot.
-    TooOld,
+    /// It does not speak the probe protocol.
+    NotOffered,
     /// It refused.
     Refused(Refusal),
     /// The connection did not last.

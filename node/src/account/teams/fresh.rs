@@ -7,13 +7,7 @@ use distchat_crdt::{AuthorId, RoomName, Topic, team::TeamId};
 
 use super::{TeamRecord, adding, colleagues::joined_ms, rooms};
 use crate::{
-    account::{
-        Account, Step,
-        intents::{self, IntentKind},
-        names::Mark,
-        observed::Observed,
-        rooms::RoomEntry,
-    },
+    account::{Account, Step, intents::IntentKind, names::Mark, observed::Observed, rooms::RoomEntry},
     model::{
         private::{Move, PrivateError},
         team::TeamError,
@@ -36,11 +30,6 @@ pub(super) fn create(
     let label = RoomName::parse(old.expose().label()).map_err(|_| PrivateError::Label)?;
     let lifetime = old.expose().lifetime();
     let fresh = adding::create(step, team, &label, lifetime, with, observed)?;
-    // Release 0.7 shows only this text, and the announcement leaves it out in a room that forgets.
-    if lifetime.is_some() {
-        let text = intents::farewell(&old, &left_out, &observed.people);
-        step.intend(IntentKind::Farewell { room: old.clone(), text });
-    }
     step.intend(IntentKind::Announce { room: old, successor: fresh.mark, left_out });
     Ok(())
 }

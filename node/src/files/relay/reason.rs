@@ -11,7 +11,7 @@ use crate::{
 pub(super) enum NotKept {
     #[error("the relay keeps only files of up to {}, and it is {} larger", ByteSize(*max), ByteSize(*excess))]
     TooLarge { max: u64, excess: u64 },
-    #[error("the relay is an older version, or is set to keep no files")]
+    #[error("the relay is set to keep no files")]
     NoFiles,
     #[error("a relay keeps no files of direct messages")]
     Conversation,

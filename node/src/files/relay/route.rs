@@ -12,7 +12,6 @@ use distchat_crdt::{
 };
 use libp2p::PeerId;
 
-use super::MAX_AGE;
 use crate::{
     account::{Account, teams::mail},
     net::relay::peer_id,
@@ -121,7 +120,7 @@ pub(in crate::files) fn serving_relay(shared: &RoomContext, part: &Slot) -> Opti
 fn terms_of(shared: &RoomContext, address: &RelayAddress) -> Option<Terms> {
     let link = shared.network.links()?.status(address);
     let (_, mailbox) = link.welcome?;
-    Some(Terms { mailbox, keep: link.keep.unwrap_or(MAX_AGE), max_file: link.max_file })
+    Some(Terms { mailbox, keep: link.keep, max_file: link.max_file })
 }
 
 fn seals_of(account: &Account, full_name: &RoomName) -> Vec<Seal> {

@@ -1,6 +1,4 @@
-//! The texts that follow an invitation, for the releases that ignore it.
-
-use distchat_crdt::private::Lifetime;
+//! Recognises the texts that follow some invitations in stored conversations. No node posts them any more.
 
 use super::Concern;
 use crate::model::line::Line;
@@ -8,14 +6,6 @@ use crate::model::line::Line;
 const START: &str = "I invite you to ";
 const TEAM_END: &str = ". If you see no invitation, update the program.";
 const ROOM_END: &str = ". Without an invitation beside this, update the program.";
-
-pub(crate) fn for_team(label: &str) -> String {
-    format!("{START}the team {label}{TEAM_END}")
-}
-
-pub(crate) fn for_disappearing_room(label: &str, lifetime: Lifetime) -> String {
-    format!("{START}{label}, which keeps lines for {lifetime}{ROOM_END}")
-}
 
 /// Whether a line is such a text. It gets no card and no badge, because the invitation has both.
 pub(crate) fn is_invitation_hint(line: &Line) -> bool {

@@ -2,7 +2,7 @@
 
 use distchat_crdt::{AuthorId, Message, kind, private::Invitation};
 
-/// The text that follows the invitation to an unlisted room, because release 0.6 drops that invitation.
+/// The text that may follow the invitation to an unlisted room in a stored conversation. It is only read.
 pub(crate) const UPDATE_HINT: &str = "I have added you to a private room of our team. To see it, update the program.";
 
 /// Whether a message is the [`UPDATE_HINT`]. In a conversation, that is no line.

@@ -61,7 +61,7 @@ impl std::fmt::Debug for Interest {
 pub(crate) enum Role {
     /// It announces the mark, and dials a few peers that have it.
     Member,
-    /// The same, but it does not try unmarked peers while it is alone: envelopes reach an earlier release.
+    /// The same, but it does not try unmarked peers while it is alone: envelopes reach the partner.
     Partner,
     /// It announces the mark, and dials one peer after another, also unmarked ones.
     Seeker,

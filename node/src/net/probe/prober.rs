@@ -220,7 +220,7 @@ impl Prober {
     }
 
     /// Sends data to the peer that was met, and has it sent back, for about this time. Returns `None` if no peer was met,
-    /// or if it is of release 0.4, which cannot take part.
+    /// or if it does not take part.
     pub async fn transfer(&mut self, time: Duration) -> Option<Transfer> {
         let peer = self.peer?;
         let began = Instant::now();

@@ -19,10 +19,3 @@ pub(crate) struct GapsRequest {
     pub(crate) topic: Topic,
     pub(crate) reply: oneshot::Sender<Lacked>,
 }
-
-#[derive(Debug)]
-pub(crate) enum PeerGaps {
-    Lacked(Lacked),
-    /// The peer runs an earlier release.
-    Unknown,
-}

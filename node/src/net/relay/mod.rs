@@ -37,8 +37,6 @@ use crate::util::sorted_map::SortedMap;
 
 /// How long a relay holds back the answer to [`wire::Request::Wait`] at most.
 pub(crate) const LONGEST_WAIT: Duration = Duration::from_secs(40);
-/// For how long a relay that does not say so is taken to keep mail.
-const ASSUMED_KEEP: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 /// The least and the greatest step of [`LinkStatus::current_ms`].
 const MIN_STEP_MS: u64 = 1000;
 const MAX_STEP_MS: u64 = 60 * 60 * 1000;
@@ -92,8 +90,8 @@ pub(crate) struct LinkStatus {
     pub(crate) is_resolved: bool,
     /// Set while the relay serves this node: the token that it has accepted, and the id of its mailbox.
     pub(crate) welcome: Option<(Token, u64)>,
-    /// For how long the relay keeps an item or a file. `None` without a welcome, or if the relay is too old to say.
-    pub(crate) keep: Option<Duration>,
+    /// For how long the relay keeps an item or a file. Zero without a welcome.
+    pub(crate) keep: Duration,
     /// The size of the largest file that the relay takes. `None` without a welcome, or if the relay takes no files.
     pub(crate) max_file: Option<u64>,
     /// For each tag, a number that changes whenever there may be new items.
@@ -112,7 +110,7 @@ pub(crate) struct LinkStatus {
 impl LinkStatus {
     /// For how long the relay keeps mail.
     pub(crate) fn keep_ms(&self) -> u64 {
-        self.keep.unwrap_or(ASSUMED_KEEP).as_secs().saturating_mul(1000)
+        self.keep.as_secs().saturating_mul(1000)
     }
 
     /// Notes that the relay has told of all items up to this time.

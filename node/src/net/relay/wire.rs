@@ -2,9 +2,7 @@
 //!
 //! The *token* is here the secret in a relay's address. A *position* is an item's place in the relay's mailbox.
 //!
-//! A file travels as numbered *parts*. Its requests are variants of their own, and no fields of `Deposit` and `Fetch`: a relay
-//! of release 0.6 would skip such fields, and fill its mailbox with the parts. The network task sends them only to a relay whose
-//! welcome has `max_file`.
+//! A file travels as numbered *parts*. The network task sends its requests only to a relay whose welcome has `max_file`.
 
 use distchat_crdt::{
     relay::{Tag, Token},
@@ -97,8 +95,7 @@ pub(crate) enum Response {
     Welcome {
         mailbox: u64,
         /// For how many seconds the relay keeps an item or a file at most.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        keep: Option<u32>,
+        keep: u32,
         /// The size of the largest file that the relay takes. Without it, the relay takes none.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         max_file: Option<u64>,
@@ -167,7 +164,7 @@ pub(crate) enum Refusal {
     StoredPerTag,
     #[error("its disk is full, fails, or is too slow")]
     Disk,
-    /// This and the following ones answer only [`Request::File`], because release 0.6 cannot decode them.
+    /// This and the following ones answer only [`Request::File`].
     #[error("the file is larger than its --max-file or --max-stored-files allows")]
     FileSize,
     #[error("a part of the file has a wrong number or length")]

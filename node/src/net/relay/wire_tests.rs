@@ -26,8 +26,7 @@ fn check<T: Serialize + DeserializeOwned + PartialEq + Debug>(name: &str, frame:
 fn frames_are_encoded_as_the_protocol_says() {
     let file = |request| Request::File { tag: TAG, size: 1, request };
     let part = Part::cut(vec![9; 41]);
-    check("welcome", Response::Welcome { mailbox: 1, keep: Some(2_592_000), max_file: Some(25_000_000) });
-    check("old-welcome", Response::Welcome { mailbox: 1, keep: None, max_file: None });
+    check("welcome", Response::Welcome { mailbox: 1, keep: 2_592_000, max_file: Some(25_000_000) });
     check("status", file(FileRequest::Status));
     check("deposit", file(FileRequest::Deposit { number: 0, keep: None, part: part.clone() }));
     check("stored", Response::Stored { parts: 1, whole: true });

@@ -52,7 +52,7 @@ impl NetworkTask {
                 // This fails if the peer has gone.
                 let _ = self.swarm.behaviour_mut().chat.away.send_response(channel, ());
             }
-            // The peer is admitted after a failure, too: earlier releases do not speak this protocol, and have no homes.
+            // The peer is admitted after a failure, too: it would otherwise wait for ever.
             Event::Message { peer, message: Message::Response { .. }, .. } | Event::OutboundFailure { peer, .. } => {
                 if let Some(waiting) = self.away_notices.by_peer.get_mut(&peer) {
                     let sent = std::mem::take(&mut waiting.sent);

@@ -27,7 +27,6 @@ use crate::net::{
     error::io_cause,
     gossip::room_topic,
     limits::origin::Origin,
-    presence,
 };
 
 impl NetworkTask {
@@ -241,7 +240,6 @@ impl NetworkTask {
             return;
         }
         known.ready = true;
-        known.speaks_presence = speaks(info, presence::wire::PROTOCOL);
         let address = known.address();
         if let Some(ip) = address.as_ref().and_then(ip)
             && !self.peers.is_far(&peer)

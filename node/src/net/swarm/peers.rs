@@ -32,8 +32,6 @@ pub(super) struct Peer {
     prober: bool,
     /// The addresses of its member record, until one of them is remembered as that of a VPN.
     pub(super) record_addresses: Vec<Multiaddr>,
-    /// Whether the peer speaks the presence protocol. Earlier releases do not, and are sent no signs.
-    pub(super) speaks_presence: bool,
     /// How many more signs of presence it may send, once it has sent any.
     pub(super) signs: Option<TokenBucket>,
 }

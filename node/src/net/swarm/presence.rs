@@ -26,7 +26,7 @@ impl NetworkTask {
         for peer in peers.iter().filter(|peer| self.rooms.entered.has(peer, handle)) {
             // A stale peer may have been removed from the team.
             let is_stale = self.supervised.gate().is_some_and(|gate| gate.is_stale(*peer, &topic));
-            if !is_stale && self.peers.get_mut(peer).is_some_and(|peer| peer.speaks_presence) {
+            if !is_stale && self.peers.is_ready(peer) {
                 self.swarm.behaviour_mut().chat.presence.send_request(peer, (topic, signs.clone()));
             }
         }

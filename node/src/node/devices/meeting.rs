@@ -19,7 +19,7 @@ use crate::{
     util::sorted_map::SortedMap,
 };
 
-/// The pause after a greeting without an answer: at first, and at most. A peer of an older release never answers.
+/// The pause after a greeting without an answer: at first, and at most.
 const PAUSE: Duration = Duration::from_millis(250);
 const LONGEST_PAUSE: Duration = Duration::from_secs(60);
 

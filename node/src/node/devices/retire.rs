@@ -126,7 +126,7 @@ impl Node {
             return Ok(());
         }
         let mut tips = store.own_tips(number, Key::last_of(until)).await?;
-        // Older releases show no retirement, so a text comes first.
+        // A retirement is no line, and a node warns of it only in a conversation. So a text comes first.
         let text = format!(
             "I no longer use this key. My new one is {}: check that with me in person.",
             new_key.author().short()

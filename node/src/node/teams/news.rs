@@ -169,8 +169,7 @@ impl News {
                 let who = report.person(author).nick_or_digits();
                 let list = named.join("; ");
                 warnings.push(format!(
-                    "{who} is back in the team, and stays out of these private rooms and group messages, unless their \
-                     computer has release 0.7: {list}"
+                    "{who} is back in the team, and stays out of these private rooms and group messages: {list}"
                 ));
             }
         }

@@ -42,12 +42,7 @@ impl RoomTask {
     pub(super) fn show_status(&mut self) {
         let now = self.shared.now();
         let peers = self.replica.peers().filter_map(|(peer, author)| {
-            Some(RoomPeer {
-                peer: peer_id(peer)?,
-                author,
-                clock_offset_ms: self.replica.clock_offset_ms(now, peer),
-                has_synced: self.synced.contains_key(peer),
-            })
+            Some(RoomPeer { peer: peer_id(peer)?, author, clock_offset_ms: self.replica.clock_offset_ms(now, peer) })
         });
         let peers = peers.collect();
         let own_nick = self.own_nick();

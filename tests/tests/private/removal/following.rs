@@ -87,7 +87,7 @@ fn script_is_told_of_a_move_until_it_is_dismissed() {
     ann.ask("/remove eve yes", "moved");
     assert_eq!(nicks(&wait_event(&bob, "moved_on")["left_out"]), ["eve"]);
     assert_eq!(bob.ask("a script goes on", "error")["code"], "wrong-reader");
-    assert!(texts(bob.launch(), "p/team").iter().any(|text| text.contains("new room without eve")), "for releases");
+    assert!(!texts(bob.launch(), "p/team").concat().contains("moved on"), "a move is no line");
 
     bob.stop();
     let send = || offline(&bob).options(["send", "p/team", "hello"]).run(b"");

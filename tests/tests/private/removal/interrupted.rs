@@ -221,7 +221,9 @@ fn follower_tells_a_member_whom_the_mover_did_not_know() {
     run(&offline(&ann), &["remove", "p/team", "eve", "--yes"]);
     ann.restart();
     wait_invitations(&bob, 1);
-    eventually("bob has the move", || shown(bob.launch()).concat().contains("without eve"));
+    let history = rusqlite::Connection::open(bob.launch().profile_dir().join("history.sqlite3")).unwrap();
+    let has_move = || history.prepare("SELECT 1 FROM message WHERE kind = 11").unwrap().exists([]).unwrap();
+    eventually("bob has the move", has_move);
     bob.ask("/accept", "joined");
     ann.stop();
     dan.restart();

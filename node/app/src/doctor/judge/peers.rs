@@ -221,7 +221,7 @@ fn no_help(peer: &ObservedPeer, observed: &Observed) -> Option<Finding> {
     let Some(Err(why)) = &peer.help else { return None };
     let title = format!("{} could not help to test multicast and this machine's ports", peer.ip);
     Some(match why {
-        NoHelp::TooOld => Finding::ok("peer-no-help", title).cause("it runs an older version, which cannot do that"),
+        NoHelp::NotOffered => Finding::ok("peer-no-help", title).cause("it does not offer these tests"),
         NoHelp::Refused(Refusal::Often) => Finding::warning("peer-no-help", title)
             .cause("it helps only a few times a minute")
             .fix("run doctor again in a minute"),

@@ -118,7 +118,7 @@ fn a_port_that_a_node_has_is_open_if_the_peer_says_so() {
 #[test]
 fn peer_that_refuses_probes_is_reported() {
     for (why, severity) in [
-        (NoHelp::TooOld, Severity::Ok),
+        (NoHelp::NotOffered, Severity::Ok),
         (NoHelp::Refused(Refusal::Often), Severity::Warning),
         (NoHelp::Refused(Refusal::Foreign), Severity::Warning),
         (NoHelp::Lost("gone".into()), Severity::Warning),

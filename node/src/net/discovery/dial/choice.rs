@@ -33,7 +33,7 @@ const MAX_NOT_ENTERED: usize = 12;
 /// A search chooses this many peers within this time.
 const SEARCH_BATCH: usize = 6;
 const SEARCH_PAUSE: Duration = Duration::from_secs(2);
-/// How long a newcomer gets to announce its marks, before it is taken for an earlier release.
+/// How long a newcomer gets to announce its marks, before it counts as unmarked.
 const MARKS_WAIT: Duration = Duration::from_secs(5);
 /// A node that is new itself waits less, because a command may give up after three seconds.
 const NEWCOMERS_MARKS_WAIT: Duration = Duration::from_millis(1300);
@@ -144,8 +144,8 @@ impl Choice<'_> {
         }
     }
 
-    /// An earlier release dials whomever it hears, but hears of few. Usually it is left to the nodes to which it is closer
-    /// in the ring than all their peers, so that not the whole hall dials it.
+    /// A peer that has not noticed the hall yet dials whomever it hears, but hears of few. Usually it is left to
+    /// the nodes to which it is closer in the ring than all their peers, so that not the whole hall dials it.
     fn choose_unmarked(&mut self, interests: &SortedMap<Interest, Sharers>) {
         let wait = if self.is_newcomer { NEWCOMERS_MARKS_WAIT } else { MARKS_WAIT };
         let has_waited = |listing: &Listing| listing.first_heard + wait <= self.now;

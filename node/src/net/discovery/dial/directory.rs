@@ -162,7 +162,7 @@ impl Listing {
         self.marks.is_some()
     }
 
-    /// Whether the peer has announced itself, and never with marks, as an earlier release does.
+    /// Whether the peer has announced itself, and never with marks, as a node does until it notices the hall.
     pub(super) fn is_unmarked(&self) -> bool {
         self.marks.is_none() && self.source == AnnouncedBy::Network
     }

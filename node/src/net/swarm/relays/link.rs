@@ -464,7 +464,7 @@ impl RelayLink {
             (Some(hello), Some(Response::Welcome { mailbox, keep, max_file })) => {
                 self.status.round_trip = Some(hello.sent.elapsed());
                 self.status.welcome = session.tokens.first().map(|token| (*token, mailbox));
-                self.status.keep = keep.map(|seconds| Duration::from_secs(seconds.into()));
+                self.status.keep = Duration::from_secs(keep.into());
                 self.status.max_file = max_file;
                 self.on_welcome(io, &hello.wanted);
             }

@@ -6,17 +6,13 @@ use distchat_crdt::Topic;
 use futures::{FutureExt, future::BoxFuture, stream::FuturesUnordered};
 use libp2p::{
     PeerId,
-    core::upgrade::NegotiationError,
-    request_response::{Event, Message, OutboundFailure, OutboundRequestId, ResponseChannel},
+    request_response::{Event, Message, OutboundRequestId, ResponseChannel},
 };
 use tokio::sync::oneshot;
 use tracing::debug;
 
 use super::NetworkTask;
-use crate::{
-    model::private::gap::Lacked,
-    net::relay::gaps::{GapsRequest, PeerGaps},
-};
+use crate::{model::private::gap::Lacked, net::relay::gaps::GapsRequest};
 
 /// `None` if the node has dropped the request.
 pub(super) type GapsAnswer = Option<(ResponseChannel<Lacked>, Lacked)>;
@@ -24,12 +20,12 @@ pub(super) type GapsAnswer = Option<(ResponseChannel<Lacked>, Lacked)>;
 /// The open requests in both directions. The node's queue and its callers bound their number.
 #[derive(Default)]
 pub(super) struct GapsRequests {
-    outbound: HashMap<OutboundRequestId, oneshot::Sender<PeerGaps>>,
+    outbound: HashMap<OutboundRequestId, oneshot::Sender<Lacked>>,
     pub(super) serving: FuturesUnordered<BoxFuture<'static, GapsAnswer>>,
 }
 
 impl NetworkTask {
-    pub(in crate::net::swarm) fn ask_gaps(&mut self, peer: PeerId, topic: Topic, reply: oneshot::Sender<PeerGaps>) {
+    pub(in crate::net::swarm) fn ask_gaps(&mut self, peer: PeerId, topic: Topic, reply: oneshot::Sender<Lacked>) {
         // libp2p would dial a peer that is not connected.
         if self.peers.is_ready(&peer) {
             let id = self.swarm.behaviour_mut().chat.gaps.send_request(&peer, topic);
@@ -50,10 +46,10 @@ impl NetworkTask {
                 }
             }
             Event::Message { message: Message::Response { request_id, response }, .. } => {
-                self.on_gaps_answered(request_id, PeerGaps::Lacked(response));
-            }
-            Event::OutboundFailure { request_id, error, .. } if is_unsupported(&error) => {
-                self.on_gaps_answered(request_id, PeerGaps::Unknown);
+                if let Some(reply) = self.services.gaps.outbound.remove(&request_id) {
+                    // This fails if the caller no longer waits.
+                    let _ = reply.send(response);
+                }
             }
             // Dropping the reply tells the caller of the failure.
             Event::OutboundFailure { peer, request_id, error, .. } => {
@@ -61,13 +57,6 @@ impl NetworkTask {
                 self.services.gaps.outbound.remove(&request_id);
             }
             Event::InboundFailure { .. } | Event::ResponseSent { .. } => {}
-        }
-    }
-
-    fn on_gaps_answered(&mut self, id: OutboundRequestId, answer: PeerGaps) {
-        if let Some(reply) = self.services.gaps.outbound.remove(&id) {
-            // This fails if the caller no longer waits.
-            let _ = reply.send(answer);
         }
     }
 
@@ -79,14 +68,5 @@ impl NetworkTask {
         if !is_sent {
             debug!("a request for gaps is not answered");
         }
-    }
-}
-
-/// Whether the peer lacks the protocol. A request does not wait for the negotiation, so that shows when the response is read.
-fn is_unsupported(failure: &OutboundFailure) -> bool {
-    match failure {
-        OutboundFailure::UnsupportedProtocols => true,
-        OutboundFailure::Io(error) => error.get_ref().is_some_and(|cause| cause.is::<NegotiationError>()),
-        _ => false,
     }
 }

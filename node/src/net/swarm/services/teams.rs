@@ -6,7 +6,7 @@ use std::collections::HashMap;
 use futures::{FutureExt, future::BoxFuture, stream::FuturesUnordered};
 use libp2p::{
     PeerId,
-    request_response::{Event, Message, OutboundFailure, OutboundRequestId, ResponseChannel},
+    request_response::{Event, Message, OutboundRequestId, ResponseChannel},
 };
 use tokio::sync::oneshot;
 use tracing::debug;
@@ -40,10 +40,6 @@ impl NetworkTask {
             }
             Event::Message { message: Message::Response { request_id, response }, .. } => {
                 self.on_greeting_answered(request_id, response);
-            }
-            // An earlier release has no team.
-            Event::OutboundFailure { request_id, error: OutboundFailure::UnsupportedProtocols, .. } => {
-                self.on_greeting_answered(request_id, None);
             }
             // Dropping the reply tells the caller of the failure.
             Event::OutboundFailure { peer, request_id, error, .. } => {

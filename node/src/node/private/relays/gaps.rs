@@ -7,7 +7,7 @@ use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use distchat_crdt::{
     AuthorId, RoomName, Timestamp, Topic,
-    sync::{List, SyncState},
+    sync::List,
     team::{Action, Team},
 };
 use futures::future::join_all;
@@ -24,7 +24,7 @@ use crate::{
         team::TeamStanding,
         update::Update,
     },
-    net::relay::gaps::{GapsRequest, PeerGaps},
+    net::relay::gaps::GapsRequest,
     node::{observer::Observer, registry::OpenRooms, wiring::Wiring},
     room::{RoomContext, Slot},
     util::{sorted_map::SortedMap, time::now_ms},
@@ -275,26 +275,20 @@ impl Gaps {
             requests.push(timeout(ANSWER_WAIT, self.shared.network.ask_gaps(peer.peer, slot.id.topic())));
         }
         let answers = join_all(requests).await;
-        let is_in_sync = slot.info().sync == SyncState::InSync;
         // The room answers this only once the peers' messages are on disk.
         let fingerprint = self.rooms.handle(slot.clone()).fingerprint().await?.fingerprint;
         let members = self.members(slot).await?;
         let oldest_ms = slot.store.first_written_ms(slot.number).await?;
         let mut used_answers = 0;
         for (peer, answer) in peers.iter().zip(answers) {
-            let Ok(Some(answer)) = answer else { continue };
-            let is_own = peer.author == self.shared.signer.author();
-            let (settled, spans) = match answer {
-                PeerGaps::Lacked(lacked) if lacked.fingerprint == fingerprint => {
-                    (lacked.only_device.then_some(peer.author), lacked.spans.to_vec())
-                }
-                // The user's own device has probably been away with them.
-                PeerGaps::Unknown if is_in_sync && peer.has_synced && !is_own => (None, Vec::new()),
-                PeerGaps::Lacked(_) | PeerGaps::Unknown => continue,
-            };
+            let Ok(Some(lacked)) = answer else { continue };
+            if lacked.fingerprint != fingerprint {
+                continue;
+            }
+            let settled = lacked.only_device.then_some(peer.author);
             self.edit(slot, Duration::ZERO, |coverage| {
                 coverage.note_oldest_message(oldest_ms);
-                coverage.note_sync(settled, &spans, &members, now_ms());
+                coverage.note_sync(settled, &lacked.spans, &members, now_ms());
             });
             used_answers += 1;
         }
