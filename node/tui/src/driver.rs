@@ -58,7 +58,7 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 /// The outbox returns a post's number with its result. The chat has no use for it.
 const UNNUMBERED: u64 = 0;
 
-const NOT_UTF8: &str = "this terminal does not use UTF-8, so your text is read as Latin-1; set the terminal to UTF-8";
+const NOT_UTF8: &str = "this terminal does not use UTF-8, so what you typed or pasted was left out; set it to UTF-8";
 
 #[derive(PartialEq, Eq)]
 enum Flow {

@@ -169,17 +169,16 @@ fn second_window_does_not_advise_the_doctor() {
 }
 
 #[test]
-fn latin1_text_arrives_and_the_user_is_told() {
+fn text_that_is_not_utf8_is_left_out_and_the_user_is_told() {
     let machine = Machine::loopback();
     let bob = machine.chat("bob").start();
     let ann = sit(machine.chat("ann"), SIZE);
-    ann.send_bytes(b"Gr\xfc\xdfe");
-    wait_typed(&ann, "Grüße");
+    ann.send_bytes(b"caf\xe9\r");
     ann.wait_text("this terminal does not use UTF-8");
-    ann.send_bytes(b"\r\x1b[200~d\xe9j\xe0 vu\x1b[201~\rcaf\xe9\r");
-    for text in ["Grüße", "déjà vu", "café"] {
-        bob.wait_text(text);
-    }
+    ann.send_bytes(b"\x1b[200~d\xe9j\xe0 vu\x1b[201~eteria");
+    wait_typed(&ann, "cafeteria");
+    ann.send_bytes(b"\r");
+    bob.wait_text("cafeteria");
 }
 
 #[test]

@@ -49,6 +49,29 @@ fn utf16_and_byte_order_marks_are_stored_as_clean_text() {
 }
 
 #[test]
+fn undecodable_line_is_named_and_the_rest_is_sent() {
+    let machine = Machine::loopback();
+    for (room, command) in [("a", &["send", "a", "--lines"][..]), ("b", &["--room", "b"])] {
+        let finished = run(&machine, command, b"one\nGr\xfc\xdfe\nthree\n");
+        assert_eq!(finished.code, USAGE, "{finished:?}");
+        assert!(says(&finished, "line 2 was not sent: it is not valid UTF-8"), "{finished:?}");
+        assert_eq!(texts(&machine, &["history", room]), ["one", "three"]);
+    }
+}
+
+#[test]
+fn undecodable_stdin_is_refused_whole() {
+    let machine = Machine::loopback();
+    run(&machine, &["send", "r"], b"before\n");
+    for command in [["send", "r"], ["accept", "-"]] {
+        let finished = run(&machine, &command, b"one\nGr\xfc\xdfe\n");
+        assert_eq!(finished.code, USAGE, "{finished:?}");
+        assert!(says(&finished, "it is not valid UTF-8"), "{finished:?}");
+    }
+    assert_eq!(texts(&machine, &["history", "r"]), ["before"]);
+}
+
+#[test]
 fn long_line_is_named_and_the_rest_is_sent() {
     let machine = Machine::loopback();
     let input = format!("one\n{}\nthree\n", "x".repeat(70_000));

@@ -3,10 +3,7 @@
 use distchat_tests::{
     Chat, Machine, PATIENCE,
     converge::{converged, reported},
-    helpers::{
-        chats::{pair, texts},
-        command::objects,
-    },
+    helpers::chats::{pair, texts},
     is,
 };
 use serde_json::Value;
@@ -39,29 +36,18 @@ fn a_line_that_is_too_long_is_refused_and_nothing_is_sent() {
 }
 
 #[test]
-fn invalid_utf8_is_read_as_latin1_with_one_warning() {
+fn line_that_is_not_utf8_is_refused_and_the_chat_goes_on() {
     let machine = Machine::loopback();
     let (ann, bob) = pair(&machine, &["general"]);
-    ann.send_bytes(b"caf\xe9\n");
-    bob.wait_text("café");
-    ann.send_bytes(b"caf\xc3\xa9 cut \xc3\n");
-    bob.wait_text("café cut \u{fffd}");
-    let says = |text: &str| text.to_lowercase().contains("utf-8");
-    ann.wait_told("utf-8", PATIENCE);
-    let lines = ann.stderr().iter().filter(|line| says(line)).count();
-    let events = ann.events().iter().filter(|event| is(event, "error") && says(&event.to_string())).count();
-    assert!(lines <= 1 && events <= 1, "said once: {}", ann.report());
-}
-
-#[test]
-fn send_reads_latin1_and_reports_it() {
-    let ann = Machine::loopback().chat("ann").options(["--linger", "0"]);
-    for command in [&["send", "general"][..], &["send", "general", "--lines"]] {
-        let finished = ann.clone().options(command).run(b"Gr\xfc\xdfe\n");
-        let printed = objects(&finished);
-        assert_eq!(printed[0]["code"], "not-utf8");
-        assert_eq!(printed[1]["text"], "Grüße");
+    for line in [&b"caf\xe9\n"[..], b"caf\xc3\xa9 cut \xc3\n"] {
+        let mark = ann.mark();
+        ann.send_bytes(line);
+        let error = ann.wait_from(mark, "a refusal", PATIENCE, |event| is(event, "error"));
+        assert_eq!(error["code"], "not-utf8");
     }
+    ann.say_and_wait("café");
+    bob.wait_text("café");
+    assert_eq!(texts(&converged(&[&ann, &bob], &reported([&ann]), PATIENCE)), ["café"]);
 }
 
 #[test]

@@ -19,7 +19,7 @@ use std::io::IsTerminal;
 use std::time::Duration;
 
 use distchat_client::base::clock;
-use distchat_client::base::stdio::input::{NOT_UTF8, Stdin, StdinEvent};
+use distchat_client::base::stdio::input::{Stdin, StdinEvent};
 use distchat_client::base::stdio::output::OutputClosed;
 use distchat_client::base::system::signals::Signals;
 use distchat_client::execute::outbox::{Finished, Outbox};
@@ -657,7 +657,8 @@ impl Session {
         match input {
             None => self.input.end(),
             // After a request to leave, input is ignored.
-            Some(StdinEvent::Line(_) | StdinEvent::TooLong(_)) if self.input.has_ended() => {}
+            Some(StdinEvent::Line(_) | StdinEvent::TooLong(_) | StdinEvent::Undecodable(_))
+                if self.input.has_ended() => {}
             Some(StdinEvent::Line(line)) => {
                 self.input.count_line();
                 self.take_line(line);
@@ -671,8 +672,9 @@ impl Session {
                 self.report_unsent(self.input.line_number() + 1, "too-long".into(), &reason);
                 self.input.end();
             }
-            Some(StdinEvent::NotUtf8) => {
-                self.printer.say(&Report::Error { code: "not-utf8".into(), message: NOT_UTF8.to_owned() });
+            Some(StdinEvent::Undecodable(error)) => {
+                self.input.count_line();
+                self.report_unsent(self.input.line_number(), "not-utf8".into(), &error.to_string());
             }
             Some(StdinEvent::Broken(message)) => {
                 self.report_failure(Problem::new("input", message));

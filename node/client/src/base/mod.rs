@@ -4,6 +4,7 @@ pub mod address;
 pub(crate) mod base64;
 pub mod clock;
 pub mod emoji;
+pub mod encoding;
 pub mod enumeration;
 pub mod escape;
 pub mod hints;

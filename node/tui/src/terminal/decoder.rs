@@ -1,17 +1,19 @@
 //! Turns the bytes from a Unix terminal into input.
 //!
-//! `terminput` parses keys and the mouse. This adds the keys of rxvt and PuTTY, the terminal's answer about its background, text
-//! that is not UTF-8, and the time limits for a sequence that is split or never ends.
+//! `terminput` parses keys and the mouse. This adds the keys of rxvt and PuTTY, the terminal's answer about its background, a
+//! report of text that is not UTF-8, and the time limits for a sequence that is split or never ends.
 
 use std::time::Duration;
 
 use crossterm::event::{Event, KeyCode, KeyModifiers};
+use distchat_client::base::encoding;
 
 use super::keyboard::TerminalInput;
 use crate::theme::ThemeChoice;
 
 const ESCAPE: u8 = 0x1b;
 const BELL: u8 = 0x07;
+const ENTER: u8 = b'\r';
 const CTRL_C: u8 = 0x03;
 const PASTE_START: &[u8] = b"\x1b[200~";
 const PASTE_END: &[u8] = b"\x1b[201~";
@@ -32,8 +34,6 @@ pub(super) struct Decoder {
     /// The start of a sequence or a character.
     pending: Vec<u8>,
     decoded: Vec<TerminalInput>,
-    /// Whether the terminal has sent text that is not UTF-8.
-    has_sent_latin1: bool,
     /// Whether an answer has just ended with an escape. Most terminals send a backslash after it.
     expects_backslash: bool,
     /// Whether another escape came before the pending one. That is Alt if the sequence of a key follows, and else Esc.
@@ -43,8 +43,8 @@ pub(super) struct Decoder {
 }
 
 impl Decoder {
-    /// Returns the input that these bytes complete. `is_cut_off` says that more bytes are waiting.
-    pub(super) fn feed(&mut self, bytes: &[u8], is_cut_off: bool) -> Vec<TerminalInput> {
+    /// Returns the input that these bytes complete.
+    pub(super) fn feed(&mut self, bytes: &[u8]) -> Vec<TerminalInput> {
         let is_pasting = self.pending.starts_with(PASTE_START);
         if is_pasting && bytes == [CTRL_C] {
             self.end_paste();
@@ -56,7 +56,7 @@ impl Decoder {
         if may_resume_paste && is_burst {
             self.pending = PASTE_START.to_vec();
         }
-        self.push_all(bytes, is_cut_off);
+        self.push_all(bytes);
         std::mem::take(&mut self.decoded)
     }
 
@@ -93,14 +93,13 @@ impl Decoder {
         }
     }
 
-    fn push_all(&mut self, bytes: &[u8], is_cut_off: bool) {
-        for (at, byte) in bytes.iter().enumerate() {
-            let has_more = is_cut_off || at + 1 < bytes.len();
-            self.push(*byte, has_more);
+    fn push_all(&mut self, bytes: &[u8]) {
+        for byte in bytes {
+            self.push(*byte);
         }
     }
 
-    fn push(&mut self, byte: u8, has_more: bool) {
+    fn push(&mut self, byte: u8) {
         let expected_backslash = std::mem::take(&mut self.expects_backslash);
         if expected_backslash && byte == b'\\' {
             return;
@@ -121,12 +120,12 @@ impl Decoder {
             [ESCAPE, b']', rest @ ..] => {
                 let rest = rest.to_vec();
                 self.pending.clear();
-                self.push_all(&rest, has_more);
+                self.push_all(&rest);
             }
             PASTE_START => self.release_escape(),
             paste if paste.starts_with(PASTE_START) => self.decode_paste(),
             // Not ASCII.
-            [0x80..=0xff, ..] => self.decode_character(has_more),
+            [0x80..=0xff, ..] => self.decode_character(),
             _ => self.decode_key(),
         }
     }
@@ -179,38 +178,23 @@ impl Decoder {
         let paste = std::mem::take(&mut self.pending);
         let content = paste.strip_prefix(PASTE_START).unwrap_or_default();
         let content = content.strip_suffix(PASTE_END).unwrap_or(content);
-        let is_utf8 = str::from_utf8(content).is_ok();
-        let mut text = String::new();
-        for chunk in content.utf8_chunks() {
-            text.push_str(chunk.valid());
-            text.extend(chunk.invalid().iter().copied().map(latin1));
-        }
-        self.decoded.push(TerminalInput::Event(Event::Paste(text)));
-        if !is_utf8 {
-            self.note_latin1();
+        match encoding::decode(content, None) {
+            Ok(text) => self.decoded.push(TerminalInput::Event(Event::Paste(text))),
+            Err(_) => self.decoded.push(TerminalInput::NotUtf8),
         }
     }
 
-    fn decode_character(&mut self, has_more: bool) {
+    fn decode_character(&mut self) {
         let Err(error) = str::from_utf8(&self.pending) else { return self.decode_key() };
-        let is_incomplete = error.error_len().is_none();
-        // The first `é` in Latin-1 looks like the start of a character in UTF-8, so it appears only with the next key.
-        let may_go_on = has_more || !self.has_sent_latin1;
-        if is_incomplete && may_go_on {
-            return;
-        }
-        // The first byte is a character of Latin-1, and is decoded as its UTF-8. The other bytes are read anew.
-        let bytes = std::mem::take(&mut self.pending);
-        let Some((first, rest)) = bytes.split_first() else { return };
-        self.pending.extend(latin1(*first).to_string().bytes());
-        self.decode_key();
-        self.note_latin1();
-        self.push_all(rest, has_more);
-    }
-
-    fn note_latin1(&mut self) {
-        self.has_sent_latin1 = true;
+        // Without a length, the character is only incomplete.
+        let Some(invalid_length) = error.error_len() else { return };
+        let next_key = self.pending.split_off(invalid_length);
+        self.pending.clear();
         self.decoded.push(TerminalInput::NotUtf8);
+        // A wrong byte may show only with the next key. If that is Enter, it must not send a text that lacks its end.
+        if next_key != [ENTER] {
+            self.push_all(&next_key);
+        }
     }
 }
 
@@ -230,11 +214,6 @@ fn from_rxvt(sequence: &[u8]) -> Option<Vec<u8>> {
     };
     let is_number = !number.is_empty() && number.iter().all(u8::is_ascii_digit);
     is_number.then(|| [&[ESCAPE, b'['], number, &[b';', modifiers, end]].concat())
-}
-
-fn latin1(byte: u8) -> char {
-    let character = char::from(byte);
-    if character.is_control() { char::REPLACEMENT_CHARACTER } else { character }
 }
 
 /// Returns whether a colour such as `rgb:ffff/ffff/dddd` is dark or light. Each part has one to four digits.
@@ -266,7 +245,7 @@ mod tests {
         let mut decoder = Decoder::default();
         let inputs = reads.iter().flat_map(|bytes| match *bytes {
             PAUSE if decoder.patience().is_some() => decoder.give_up(),
-            bytes => decoder.feed(bytes, false),
+            bytes => decoder.feed(bytes),
         });
         let shown = inputs.map(|input| match input {
             TerminalInput::Event(Event::Key(key)) if !(key.modifiers - KeyModifiers::SHIFT).is_empty() => {
@@ -293,11 +272,16 @@ mod tests {
     }
 
     #[test]
-    fn other_bytes_are_latin1_and_reported() {
-        assert_eq!(decoded(&[b"Gr\xfc\xdfe\r"]), "Grü!ß!e[Enter]");
-        assert_eq!(decoded(&[b"caf\xe9", b"\r", b"\xe9"]), "café![Enter]é!");
-        assert_eq!(decoded(&[b"\x80"]), "\u{fffd}!");
-        assert_eq!(decoded(&[b"\x1b[200~Gr\xfc\xdfe\x1b[201~"]), r#"[Event(Paste("Grüße"))]!"#);
+    fn other_bytes_are_left_out_and_reported() {
+        assert_eq!(decoded(&[b"Gr\xfc\xdfe\r"]), "Gr!!e[Enter]");
+        assert_eq!(decoded(&[b"\x80"]), "!");
+        assert_eq!(decoded(&[b"\xe9\x1b[A"]), "![Up]");
+        assert_eq!(decoded(&[b"\x1b[200~Gr\xfc\xdfe\x1b[201~a"]), "!a");
+    }
+
+    #[test]
+    fn enter_that_reveals_a_wrong_byte_sends_nothing() {
+        assert_eq!(decoded(&[b"caf\xe9", b"\r", b"e\r"]), "caf!e[Enter]");
     }
 
     #[test]

@@ -27,7 +27,7 @@ pub(crate) enum TerminalInput {
     Continued,
     /// The answer to [`Screen::ask_for_background`](super::screen::Screen::ask_for_background).
     Background(ThemeChoice),
-    /// The last text was not UTF-8, and was read as Latin-1.
+    /// A character or a paste was not UTF-8, and is left out.
     NotUtf8,
 }
 
@@ -110,7 +110,7 @@ fn forward(inputs: &mpsc::Sender<io::Result<TerminalInput>>) -> io::Result<()> {
         let decoded = if has_input {
             match read(io::stdin(), &mut buffer) {
                 Ok(0) | Err(Errno::IO) => return Ok(()),
-                Ok(count) => decoder.feed(buffer.get(..count).unwrap_or_default(), count == buffer.len()),
+                Ok(count) => decoder.feed(buffer.get(..count).unwrap_or_default()),
                 Err(Errno::INTR | Errno::AGAIN) => continue,
                 Err(error) => return Err(error.into()),
             }

@@ -40,6 +40,9 @@ fn hook_reads_a_declared_charset_or_refuses_it() {
     let refusal = post_as(&url, "application/json; charset=cp437", body);
     assert!(refusal.starts_with("400"), "{refusal}");
     assert!(refusal.contains("\"cp437\" is not supported"), "{refusal}");
+    let refusal = post_as(&url, "application/json", body);
+    assert!(refusal.starts_with("400"), "{refusal}");
+    assert!(refusal.contains("not valid UTF-8"), "{refusal}");
     assert!(post_as(&url, "application/json; charset=windows-1251", body).starts_with("200"));
     assert_eq!(texts(&ann, "builds"), ["[bot] ci: Да"]);
 }

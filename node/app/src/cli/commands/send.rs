@@ -3,13 +3,14 @@
 use std::time::Duration;
 
 use clap::Args;
-use distchat_client::base::stdio::input::{ENDLESS, LONGEST, NOT_UTF8, StdinEvent};
+use distchat_client::base::stdio::input::{ENDLESS, LONGEST, StdinEvent};
 use distchat_client::base::units;
 use distchat_client::execute;
 use distchat_client::execute::outbox::{Finished, Outbox};
 use distchat_client::execute::slash::room_name;
 use distchat_client::model::command::{Command, DeliveryWait};
 use distchat_client::model::report::Report;
+use distchat_client::rpc::Problem;
 use distchat_client::rpc::exit::Failure;
 use distchat_node::{Key, MAX_BODY, Message, Post, PostToken, RoomName};
 
@@ -31,7 +32,7 @@ pub(crate) struct Send {
     #[arg(value_name = "TEXT")]
     text: Vec<String>,
 
-    /// Send each non-empty line of stdin as a message; one that is too long or needs --yes is skipped, and the exit code is 2
+    /// Send each non-empty line of stdin as a message; one that is too long, is not valid text or needs --yes is skipped, and the exit code is 2
     #[arg(long)]
     pub(super) lines: bool,
 
@@ -74,7 +75,7 @@ impl Send {
         let last = if self.lines {
             send_lines(context, &room, self.yes, &mut skipped).await?
         } else {
-            let text = if self.reads_stdin() { read_all(context).await? } else { self.text.join(" ") };
+            let text = if self.reads_stdin() { read_all().await? } else { self.text.join(" ") };
             if !self.yes {
                 context.review_text(&room, &text).await?;
             }
@@ -107,7 +108,8 @@ async fn report_posted(
 }
 
 /// Sends the lines of stdin, and reports each one that is stored. Returns the key of the last stored line. A line that is
-/// too long or doubtful is counted in `skipped`. Any other failure ends the reading, and is returned once the outbox is empty.
+/// too long, undecodable or doubtful is counted in `skipped`. Any other failure ends the reading, and is returned once the
+/// outbox is empty.
 async fn send_lines(
     context: &mut Context,
     room: &RoomName,
@@ -124,10 +126,7 @@ async fn send_lines(
         tokio::select! {
             biased;
             input = stdin.next(), if reading && !outbox.is_full() => {
-                // A warning is no line of its own.
-                if input != Some(StdinEvent::NotUtf8) {
-                    number += 1;
-                }
+                number += 1;
                 match input.map(within_limit) {
                     None => reading = false,
                     Some(StdinEvent::Line(line)) if line.is_empty() => {}
@@ -142,11 +141,10 @@ async fn send_lines(
                             outbox.post(number, room.clone(), Post::text(line));
                         }
                     }
-                    Some(StdinEvent::NotUtf8) => {
-                        if let Err(error) = warn_of_invalid_utf8(context).await {
-                            reading = false;
-                            failure = Some(error);
-                        }
+                    Some(StdinEvent::Undecodable(error)) => {
+                        *skipped += 1;
+                        let message = format!("line {number} was not sent: {error}");
+                        context.say_if_read(&Report::Error { code: "not-utf8".into(), message }).await?;
                     }
                     Some(StdinEvent::TooLong(length)) => {
                         *skipped += 1;
@@ -213,12 +211,8 @@ fn within_limit(input: StdinEvent) -> StdinEvent {
     }
 }
 
-async fn warn_of_invalid_utf8(context: &mut Context) -> Result<(), Failure> {
-    context.say_if_read(&Report::Error { code: "not-utf8".into(), message: NOT_UTF8.to_owned() }).await
-}
-
 /// Reads all of stdin as one message.
-async fn read_all(context: &mut Context) -> Result<String, Failure> {
+async fn read_all() -> Result<String, Failure> {
     let mut stdin = stdin(LONGEST)?;
     let mut text = String::new();
     while let Some(input) = stdin.next().await {
@@ -227,7 +221,12 @@ async fn read_all(context: &mut Context) -> Result<String, Failure> {
                 return Err(too_long(text.len() + line.len(), ", or use --lines"));
             }
             StdinEvent::Line(line) => text.extend([&line, "\n"]),
-            StdinEvent::NotUtf8 => warn_of_invalid_utf8(context).await?,
+            StdinEvent::Undecodable(error) => {
+                let number = text.lines().count() + 1;
+                let message =
+                    format!("nothing was sent, because of line {number}: {error}; convert the input to UTF-8");
+                return Err(Problem::new("not-utf8", message).into());
+            }
             StdinEvent::TooLong(length) | StdinEvent::Endless(length) => return Err(too_long(length, "")),
             StdinEvent::Broken(why) => return Err(Failure::unexpected(why)),
         }

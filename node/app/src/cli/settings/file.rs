@@ -5,6 +5,7 @@ use std::io::{self, Read};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
+use distchat_client::base::encoding;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 use unicode_properties::{GeneralCategory, UnicodeGeneralCategory};
@@ -104,11 +105,9 @@ fn parse(path: &Path, bytes: &[u8]) -> Result<Vec<ConfigEntry>, String> {
     if bytes.len() as u64 > MOST_BYTES {
         return Err(format!("{path} is larger than {MOST_BYTES} bytes, too large for a configuration file"));
     }
-    let text = str::from_utf8(bytes).map_err(|error| {
-        let before = bytes.get(..error.valid_up_to()).unwrap_or_default();
-        format!("{path}, line {}: this is not UTF-8", newlines(before) + 1)
-    })?;
-    let table = DeTable::parse(text).map_err(|error| format!("{path}, {}", syntax_error(text, &error)))?;
+    let text = encoding::decode(bytes, None)
+        .map_err(|error| format!("{path}, line {}: {error}; save the file as UTF-8", error.line))?;
+    let table = DeTable::parse(&text).map_err(|error| format!("{path}, {}", syntax_error(&text, &error)))?;
     let line = |span: Range<usize>| newlines(text.as_bytes().get(..span.start).unwrap_or_default()) + 1;
     let mut entries: Vec<ConfigEntry> = table
         .get_ref()
@@ -145,7 +144,7 @@ fn syntax_error(text: &str, error: &toml::de::Error) -> String {
 /// Describes a character in an invalid line that a web page or a word processor may have put there.
 fn lookalike(line: &str) -> Option<String> {
     let mut is_quoted = false;
-    for (index, c) in line.trim_start_matches('\u{feff}').chars().enumerate() {
+    for (index, c) in line.chars().enumerate() {
         if c == '"' || c == '\'' {
             is_quoted = !is_quoted;
         }

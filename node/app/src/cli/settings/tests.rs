@@ -211,9 +211,16 @@ fn config_file_errors_are_exact() {
         assert!(reason.starts_with(&usual()) && !reason.contains('\n'), "{start:?}: {reason:?}");
     }
     let reason = loaded_from("", [], |_| Ok(b"nick = 'a'\n\xff".to_vec())).unwrap_err();
-    assert_eq!(reason, format!("{}, line 2: this is not UTF-8", usual()));
+    assert_eq!(reason, format!("{}, line 2: it is not valid UTF-8; save the file as UTF-8", usual()));
     // Lines that a flag replaces are checked, too, so a file is either valid or not.
     assert!(loaded("--linger 1", "", Some("linger = 'soon'")).is_err());
+}
+
+#[test]
+fn file_in_utf16_is_read() {
+    let file: Vec<u8> = "\u{feff}\r\nnick = 'Zoë'\r\n".encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let settings = loaded_from("", [], |_| Ok(file.clone())).unwrap();
+    assert_eq!(shown(&settings, "nick"), "nick = \"Zoë\"  # file, line 2");
 }
 
 #[test]

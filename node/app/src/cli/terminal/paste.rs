@@ -3,7 +3,7 @@
 use std::io::IsTerminal;
 use std::time::Duration;
 
-use distchat_client::base::stdio::input::{LONGEST, StdinEvent};
+use distchat_client::base::stdio::input::{LONGEST, Stdin, StdinEvent};
 use distchat_client::rpc::exit::Failure;
 
 /// How many bytes are read.
@@ -37,8 +37,12 @@ pub(crate) async fn read(
     while let Some(input) = next {
         match input {
             StdinEvent::Line(line) if text.len() + line.len() < MAX_BYTES => text.extend([&*line, "\n"]),
-            // If the bytes were inside the expected part, that part's checksum will show it.
-            StdinEvent::NotUtf8 => {}
+            StdinEvent::Undecodable(error) => {
+                if is_typed {
+                    discard_rest_of_paste(&mut stdin).await;
+                }
+                return Err(Failure::usage(format!("the text cannot be read: {error}; give only the {what}")));
+            }
             StdinEvent::Broken(message) => return Err(Failure::unexpected(message)),
             // The input is too long, which does no harm if the rest is not needed.
             StdinEvent::Line(_) | StdinEvent::TooLong(_) | StdinEvent::Endless(_) => {
@@ -68,4 +72,9 @@ pub(crate) async fn read(
     }
     let text = text.trim();
     if text.is_empty() { Ok(None) } else { Ok(Some(text.to_owned())) }
+}
+
+/// Reads until a pause. Otherwise the shell would run the remaining lines.
+async fn discard_rest_of_paste(stdin: &mut Stdin) {
+    while let Ok(Some(_)) = tokio::time::timeout(MAX_LINE_GAP, stdin.next()).await {}
 }

@@ -2,12 +2,11 @@
 
 use std::collections::VecDeque;
 use std::io::{ErrorKind, Read};
-use std::string::FromUtf8Error;
 
 use distchat_node::MAX_BODY;
 use tokio::sync::mpsc;
 
-use super::encoding::{Decoder, utf8_or_latin1};
+use crate::base::encoding::{Decoder, Undecodable};
 
 const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 /// The longest line worth keeping: a byte order mark, the extra slash of a message that begins with a slash, the message,
@@ -20,10 +19,6 @@ const CHUNK: usize = 16 * 1024;
 /// How many batches of lines may wait for their receiver. Then the reading pauses.
 const MAX_QUEUED_BATCHES: usize = 2;
 
-/// The warning for [`StdinEvent::NotUtf8`].
-pub const NOT_UTF8: &str =
-    "the input is not valid UTF-8, but is used: as Latin-1 (Windows-1252), or with \u{fffd} for a broken character";
-
 /// Something from stdin.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum StdinEvent {
@@ -33,8 +28,8 @@ pub enum StdinEvent {
     TooLong(usize),
     /// A line has passed this many bytes. Nothing more is read.
     Endless(usize),
-    /// The next line is not valid UTF-8. Said once, and [`NOT_UTF8`] tells the user.
-    NotUtf8,
+    /// A line whose bytes are no text; none of it was kept.
+    Undecodable(Undecodable),
     /// Stdin cannot be read any further.
     Broken(String),
 }
@@ -49,10 +44,6 @@ pub struct Splitter {
     line: Vec<u8>,
     /// Length of the line so far, of which `line` holds all or, if it is too long, nothing.
     length: usize,
-    /// Whether [`StdinEvent::NotUtf8`] has been reported.
-    has_warned: bool,
-    /// Whether a line had valid UTF-8 beyond ASCII.
-    has_seen_utf8: bool,
     /// The byte that ends lines, once that is known.
     separator: Option<u8>,
     /// The text that has arrived while the separator is unknown.
@@ -63,7 +54,7 @@ impl Splitter {
     /// Takes more bytes, and appends the lines that they complete to `found`.
     pub fn feed(&mut self, bytes: &[u8], found: &mut Vec<StdinEvent>) {
         let is_last = false;
-        let text = self.decoder.decode(bytes, is_last);
+        let text = self.decoder.convert(bytes, is_last);
         self.split(&text, is_last, found);
     }
 
@@ -116,36 +107,16 @@ impl Splitter {
         if line.starts_with(BYTE_ORDER_MARK) {
             line.drain(..BYTE_ORDER_MARK.len());
         }
-        let line = match String::from_utf8(line) {
-            Ok(line) => {
-                self.has_seen_utf8 |= !line.is_ascii();
-                line
-            }
-            Err(error) => {
-                if !self.has_warned {
-                    self.has_warned = true;
-                    found.push(StdinEvent::NotUtf8);
-                }
-                self.read_invalid(&error)
-            }
-        };
-        found.push(StdinEvent::Line(line));
-    }
-
-    /// Reads a line that is not valid UTF-8, as Latin-1 unless something shows that it is broken Unicode.
-    fn read_invalid(&self, line: &FromUtf8Error) -> String {
-        let ends_within_character = line.utf8_error().error_len().is_none();
-        let is_cut_utf8 = ends_within_character && self.has_seen_utf8;
-        let is_unicode = is_cut_utf8 || self.decoder.converts();
-        let encoding = if is_unicode { encoding_rs::UTF_8 } else { utf8_or_latin1(line.as_bytes()) };
-        let (text, _has_replacements) = encoding.decode_without_bom_handling(line.as_bytes());
-        text.into_owned()
+        match self.decoder.text(line) {
+            Ok(line) => found.push(StdinEvent::Line(line)),
+            Err(error) => found.push(StdinEvent::Undecodable(error)),
+        }
     }
 
     /// Ends the input, perhaps within a line.
     pub fn end(&mut self, found: &mut Vec<StdinEvent>) {
         let is_last = true;
-        let text = self.decoder.decode(&[], is_last);
+        let text = self.decoder.convert(&[], is_last);
         self.split(&text, is_last, found);
         if self.length > 0 {
             self.finish_line(found);
@@ -268,6 +239,11 @@ mod tests {
         StdinEvent::Line(text.to_owned())
     }
 
+    /// Returns the event for a line that consists of these bytes, which are no text.
+    fn refused(bytes: &[u8]) -> StdinEvent {
+        StdinEvent::Undecodable(crate::base::encoding::decode(bytes, None).unwrap_err())
+    }
+
     /// Checks what the bytes give, whatever the size of the pieces in which they arrive.
     #[track_caller]
     fn check(bytes: &[u8], expect: &[StdinEvent]) {
@@ -295,15 +271,15 @@ mod tests {
     fn encodings_and_line_ends_give_the_same_text() {
         let expect = ["ab 🙂", "", "東京 ਊ", "c"].map(line);
         for end in ["\n", "\r\n", "\r"] {
-            for mark in ["", "\u{feff}"] {
-                let text = format!("{mark}ab 🙂{end}{end}東京 ਊ{end}c{end}");
-                check(text.as_bytes(), &expect);
-                check(&text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>(), &expect);
-                check(&text.encode_utf16().flat_map(u16::to_be_bytes).collect::<Vec<_>>(), &expect);
-            }
+            let text = format!("ab 🙂{end}{end}東京 ਊ{end}c{end}");
+            check(text.as_bytes(), &expect);
+            let marked = format!("\u{feff}{text}");
+            check(marked.as_bytes(), &expect);
+            check(&marked.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>(), &expect);
+            check(&marked.encode_utf16().flat_map(u16::to_be_bytes).collect::<Vec<_>>(), &expect);
         }
         check(b"a\rb\nc\n", &[line("a\rb"), line("c")]);
-        check(b"\xff\xfea\0\0\xd8", &[StdinEvent::NotUtf8, line("a\u{fffd}")]);
+        check("\u{feff}a\n\u{feff}b\n".as_bytes(), &[line("a"), line("b")]);
     }
 
     #[test]
@@ -314,16 +290,12 @@ mod tests {
     }
 
     #[test]
-    fn line_that_is_not_utf8_is_read_as_latin1_with_one_warning() {
-        let expect = [StdinEvent::NotUtf8, line("Grüße"), line("5 €"), line("Grüße")];
-        check(b"Gr\xfc\xdfe\n5 \x80\nGr\xc3\xbc\xc3\x9fe\n", &expect);
-    }
-
-    #[test]
-    fn utf8_that_is_cut_within_a_character_stays_utf8() {
-        check(b"Gr\xc3\xbc\xc3", &[StdinEvent::NotUtf8, line("Grü\u{fffd}")]);
-        check(b"\xc3\xbc\nGr\xc3", &[line("ü"), StdinEvent::NotUtf8, line("Gr\u{fffd}")]);
-        check(b"5 \xe2\x82\ndone \xf0\x9f\x8e", &[StdinEvent::NotUtf8, line("5 \u{fffd}"), line("done \u{fffd}")]);
+    fn only_the_line_that_does_not_decode_is_refused() {
+        let not_utf8 = refused(b"\x80");
+        check(b"one\nGr\xfc\xdfe\nGr\xc3\xbc\xc3\x9fe\n", &[line("one"), not_utf8.clone(), line("Grüße")]);
+        check(b"5 \xe2\x82\ntwo\ndone \xf0\x9f\x8e", &[not_utf8.clone(), line("two"), not_utf8]);
+        let not_utf16 = refused(b"\xff\xfe\0\xd8");
+        check(b"\xff\xfea\0\0\xd8\n\0b\0\n\0c", &[not_utf16.clone(), line("b"), not_utf16]);
     }
 
     #[test]

@@ -1,6 +1,5 @@
 //! The standard streams and the log. None of them blocks the chat.
 
 pub mod diagnostics;
-pub(crate) mod encoding;
 pub mod input;
 pub mod output;

@@ -286,19 +286,8 @@ pub(super) fn expand(word: &str) -> PathBuf {
     let Some(url) = word.strip_prefix("file://") else { return in_home(word.as_ref()).unwrap_or(word.into()) };
     // As in `file:///C:/a` and `file://localhost/a`.
     let before_path = if cfg!(windows) { "/" } else { "localhost" };
-    percent_decoded(url.strip_prefix(before_path).unwrap_or(url))
-}
-
-fn percent_decoded(path: &str) -> PathBuf {
-    let mut parts = path.split('%');
-    let mut bytes = parts.next().unwrap_or_default().as_bytes().to_vec();
-    for part in parts {
-        let escape = part.split_at_checked(2).and_then(|(hex, rest)| Some((u8::from_str_radix(hex, 16).ok()?, rest)));
-        let (byte, rest) = escape.unwrap_or((b'%', part));
-        bytes.push(byte);
-        bytes.extend(rest.bytes());
-    }
-    String::from_utf8_lossy(&bytes).into_owned().into()
+    let path = url.trim_prefix(before_path);
+    percent_encoding::percent_decode_str(path).decode_utf8_lossy().into_owned().into()
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@ use std::io::{self, ErrorKind, Read, Write};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use distchat_client::base::encoding;
 use distchat_client::rpc::exit::{Failure, IN_USE};
 use distchat_node::Cursor;
 use distchat_node::durable::{Readers, Replacement};
@@ -14,8 +15,6 @@ const MAX_BYTES: u64 = 512 << 10;
 /// How long the `tail` of a pipeline that was just restarted may take to end.
 const LOCK_WAIT: Duration = Duration::from_secs(2);
 const LOCK_POLL: Duration = Duration::from_millis(50);
-/// The marks of UTF-8 and of both forms of UTF-16, which tools on Windows put in front of a text.
-const BYTE_ORDER_MARKS: [&[u8]; 3] = [b"\xef\xbb\xbf", b"\xff\xfe", b"\xfe\xff"];
 
 /// A cursor's file, which no other `tail` uses. Opening and saving block.
 pub(super) struct CursorFile {
@@ -88,11 +87,8 @@ fn read(path: &Path) -> io::Result<Option<Cursor>> {
     }
     let mut bytes = Vec::new();
     File::open(path)?.take(MAX_BYTES).read_to_end(&mut bytes)?;
-    let text = match BYTE_ORDER_MARKS.iter().find_map(|mark| bytes.strip_prefix(*mark)) {
-        // A cursor is ASCII, to which UTF-16 only adds zeros.
-        Some(rest) => String::from_utf8_lossy(rest).replace('\0', ""),
-        None => String::from_utf8_lossy(&bytes).into_owned(),
-    };
+    let text = encoding::decode(&bytes, None)
+        .map_err(|error| io::Error::other(format!("{error}, and was left as it is; name a new file")))?;
     let text = text.trim();
     if text.is_empty() {
         return Ok(None);

@@ -1,81 +1,83 @@
 //! Finds the JSON object in a request's body. The body itself tells its format: `curl -d` labels even JSON as a form.
 
+use std::convert::Infallible;
+
+use encoding_rs::Encoding;
+use futures::{FutureExt, stream};
+use mime::Mime;
+use multer::Multipart;
+use percent_encoding::percent_decode_str;
 use serde_json::Value;
 
-use super::{Invalid, charset, lenient};
+use super::{Invalid, lenient};
+use crate::base::encoding::decode;
 
-pub(super) fn json(body: &[u8], declared_charset: Option<&str>) -> Result<Value, Invalid> {
-    let text = charset::decode(body, declared_charset)?;
-    let text = unquoted(text.trim_ascii());
-    let payload = if text.starts_with('{') {
-        lenient::parse(text)?
-    } else if text.starts_with("--") {
-        let part = multipart_payload(body.trim_ascii_start()).ok_or(Invalid::Format)?;
-        let declared_charset = part.charset.or(declared_charset);
-        lenient::parse(&charset::decode(&part.content, declared_charset)?)?
-    } else {
-        form_payload(text, declared_charset)?
+pub(super) fn json(body: &[u8], content_type: Option<&str>) -> Result<Value, Invalid> {
+    // A header that is no media type declares nothing.
+    let content_type = content_type.and_then(|header| header.parse().ok());
+    let charset = declared_charset(content_type.as_ref())?;
+    let payload = match boundary(body) {
+        // The whole body is here, so the parser never waits.
+        Some(boundary) => multipart_payload(body, boundary, charset).now_or_never().ok_or(Invalid::Format)??,
+        None => text_payload(body, charset)?,
     };
     if payload.is_object() { Ok(payload) } else { Err(Invalid::Format) }
 }
 
-/// The command prompt of Windows passes on the single quotes around an argument.
-fn unquoted(text: &str) -> &str {
-    text.strip_prefix('\'').and_then(|rest| rest.strip_suffix('\'')).unwrap_or(text)
+fn declared_charset(content_type: Option<&Mime>) -> Result<Option<&'static Encoding>, Invalid> {
+    let parameter = content_type.and_then(|content_type| content_type.get_param(mime::CHARSET));
+    let Some(label) = parameter else { return Ok(None) };
+    match Encoding::for_label_no_replacement(label.as_str().as_bytes()) {
+        Some(charset) => Ok(Some(charset)),
+        None => Err(Invalid::Charset(label.to_string())),
+    }
 }
 
-struct Part<'a> {
-    content: Vec<u8>,
-    charset: Option<&'a str>,
+/// Returns the boundary in the first line of a multipart form. A script that sets `Content-Type` itself leaves it out there.
+fn boundary(body: &[u8]) -> Option<&str> {
+    let after_dashes = body.trim_ascii_start().strip_prefix(b"--")?;
+    let line = after_dashes.split(|byte| *byte == b'\n').next()?;
+    str::from_utf8(line.trim_ascii_end()).ok()
 }
 
-/// Returns the field `payload` of a multipart form, whose first line is the boundary.
-fn multipart_payload(form: &[u8]) -> Option<Part<'_>> {
-    let lines: Vec<&[u8]> = form.split_inclusive(|byte| *byte == b'\n').collect();
-    let boundary = lines.first()?.trim_ascii_end();
-    for part in lines.split(|line| line.starts_with(boundary)) {
-        let Some(blank_line) = part.iter().position(|line| line.trim_ascii().is_empty()) else { continue };
-        let (headers, content) = part.split_at(blank_line + 1);
-        if headers.iter().copied().any(names_payload) {
-            let content = content.concat();
-            // The last line break belongs to the boundary.
-            let content = content.strip_suffix(b"\r\n").unwrap_or(&content).to_vec();
-            let charset = headers.iter().filter_map(|header| str::from_utf8(header).ok()).find_map(charset::declared);
-            return Some(Part { content, charset });
+async fn multipart_payload(body: &[u8], boundary: &str, charset: Option<&'static Encoding>) -> Result<Value, Invalid> {
+    let chunks = stream::iter([Ok::<_, Infallible>(body.to_vec())]);
+    let mut form = Multipart::new(chunks, boundary);
+    while let Some(field) = form.next_field().await? {
+        if field.name() == Some("payload") {
+            let own_charset = declared_charset(field.content_type())?;
+            let content = field.bytes().await?;
+            let text = decode(&content, own_charset.or(charset))?;
+            return Ok(lenient::parse(&text)?);
         }
     }
-    None
+    Err(Invalid::Format)
 }
 
-fn names_payload(header: &[u8]) -> bool {
-    let header = String::from_utf8_lossy(header);
-    header.split(';').any(|parameter| matches!(parameter.trim(), "name=payload" | "name=\"payload\""))
+/// Reads JSON, or a URL-encoded form.
+fn text_payload(body: &[u8], charset: Option<&'static Encoding>) -> Result<Value, Invalid> {
+    let text = decode(body, charset)?;
+    let text = unquoted(text.trim_ascii());
+    if text.starts_with('{') { Ok(lenient::parse(text)?) } else { form_payload(text, charset) }
 }
 
-fn form_payload(form: &str, declared_charset: Option<&str>) -> Result<Value, Invalid> {
+/// The command prompt of Windows passes on the single quotes around an argument.
+fn unquoted(text: &str) -> &str {
+    text.strip_circumfix('\'', '\'').unwrap_or(text)
+}
+
+fn form_payload(form: &str, charset: Option<&'static Encoding>) -> Result<Value, Invalid> {
     let field = form.split('&').find_map(|field| field.strip_prefix("payload=")).ok_or(Invalid::Format)?;
-    let field = charset::decode(&percent_decoded(field.as_bytes()), declared_charset)?;
+    // Characters that were sent without escapes are UTF-8 by now, and must not be converted twice.
+    let charset = if field.is_ascii() { charset } else { None };
+    // `form_urlencoded` would take the escapes for UTF-8, and replace those that are not.
+    let field = field.replace('+', " ");
+    let bytes: Vec<u8> = percent_decode_str(&field).collect();
+    let field = decode(&bytes, charset)?;
     // Shell scripts often do not encode the form, so an `&` in the text cuts the field short. Then try the whole form.
     let unencoded = || lenient::parse(form.strip_prefix("payload=")?).ok();
     match lenient::parse(&field) {
         Ok(payload) => Ok(payload),
         Err(error) => unencoded().ok_or(Invalid::Json(error)),
     }
-}
-
-fn percent_decoded(mut field: &[u8]) -> Vec<u8> {
-    let mut bytes = Vec::with_capacity(field.len());
-    while let [first, rest @ ..] = field {
-        field = rest;
-        if *first == b'%'
-            && let Some((digits, rest)) = rest.split_at_checked(2)
-            && let Ok(byte) = data_encoding::HEXLOWER_PERMISSIVE.decode(digits)
-        {
-            bytes.extend(byte);
-            field = rest;
-        } else {
-            bytes.push(if *first == b'+' { b' ' } else { *first });
-        }
-    }
-    bytes
 }

@@ -2,7 +2,6 @@
 
 mod blocks;
 mod body;
-mod charset;
 mod colour;
 mod emoji;
 mod lenient;
@@ -17,6 +16,7 @@ use serde_json::Value;
 use self::blocks::{data, items, joined, plain, styled, text};
 use self::mrkdwn::link;
 pub use self::split::split;
+use crate::base::encoding::Undecodable;
 
 /// Why a payload is refused.
 #[derive(Debug, thiserror::Error)]
@@ -25,6 +25,10 @@ pub enum Invalid {
     Format,
     #[error("the charset {0:?} is not supported; send the body in UTF-8")]
     Charset(String),
+    #[error("the payload cannot be read: {0}; send it in UTF-8, or name its charset in `Content-Type`")]
+    Undecodable(#[from] Undecodable),
+    #[error("the multipart form is not valid: {0}")]
+    Multipart(#[from] multer::Error),
     #[error("the payload is not valid JSON: {0}")]
     Json(#[from] serde_json::Error),
     #[error("`{0}` must be {1}")]
@@ -35,7 +39,7 @@ pub enum Invalid {
 
 /// Returns the message in a request's body.
 pub fn read(body: &[u8], content_type: Option<&str>) -> Result<String, Invalid> {
-    let mut payload = body::json(body, content_type.and_then(charset::declared))?;
+    let mut payload = body::json(body, content_type)?;
     // This comes first, so that a stray `"Blocks"` of another type is ignored, as in earlier releases.
     check_types(&payload)?;
     lenient::lower_case_names(&mut payload);

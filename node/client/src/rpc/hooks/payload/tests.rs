@@ -59,7 +59,9 @@ fn payloads_become_readable_texts() {
 fn refusal_names_the_cause() {
     for (body, cause) in [
         ("hello", "JSON object"),
-        ("--b\r\n\r\n{}\r\n--b--", "`payload`"),
+        ("--b\r\nContent-Disposition: form-data; name=log\r\n\r\n{}\r\n--b--", "`payload`"),
+        ("--b\r\nContent-Disposition: form-data; name=payload\r\n\r\n{}", "multipart form is not valid"),
+        ("--b\r\n\r\n{}\r\n--b--", "multipart form is not valid"),
         (r#"{"attachments":[{"color":"good"}]}"#, "no text"),
         ("payload=[]", "JSON object"),
         (r#"{"text":"#, "line 1"),
@@ -195,43 +197,63 @@ fn colour_shows_as_a_circle() {
     assert_eq!(posted(&json!({"text": "db", "attachments": [{"color": "good"}]})), ["db\n🟢"]);
 }
 
+/// Returns what this text gives as JSON, in a URL-encoded form, and in a multipart form.
+fn read_in_each_format(text: &[u8], content_type: &str) -> [Result<String, Invalid>; 3] {
+    let json = [b"{\"text\":\"", text, b"\"}"].concat();
+    let form = json.iter().fold("payload=".to_owned(), |form, byte| format!("{form}%{byte:02x}"));
+    let head = format!("--b\r\nContent-Disposition: form-data; name=payload\r\nContent-Type: {content_type}\r\n\r\n");
+    let multipart = [head.as_bytes(), &json, b"\r\n--b--\r\n"].concat();
+    [read(&json, Some(content_type)), read(form.as_bytes(), Some(content_type)), read(&multipart, None)]
+}
+
 #[test]
-fn declared_charset_counts_unless_the_body_is_utf8() {
-    let cases: [(&str, &[u8], &str); 10] = [
-        ("charset=windows-1251", b"\xc4\xe0", "Да"),
-        ("Charset=\"KOI8-R\"; a=b", b"\xe4\xc1", "Да"),
+fn declared_charset_counts() {
+    let cases: [(&str, &[u8], &str); 6] = [
+        ("text/plain; charset=windows-1251", b"\xc4\xe0", "Да"),
+        ("text/plain; Charset=\"KOI8-R\"; a=b", b"\xe4\xc1", "Да"),
         // The second byte is a backslash in ASCII.
-        ("charset=Shift_JIS", b"\x95\x5c", "表"),
-        ("charset=latin-1", b"\xe9", "é"),
-        ("charset=utf-8", b"\xe9", "é"),
-        ("charset=ISO-8859-1", "Да".as_bytes(), "Да"),
-        ("charset=ISO-8859-1", b"\xc3\xa9\xc3", "é\u{fffd}"),
-        ("charset=windows-1251", "Да".as_bytes(), "Да"),
-        ("charset=unknown", "Да".as_bytes(), "Да"),
-        ("charset=utf8mb4", b"\xc3\xa9\xc3", "é\u{fffd}"),
+        ("text/plain; charset=Shift_JIS", b"\x95\x5c", "表"),
+        // These bytes are valid UTF-8, too.
+        ("text/plain; charset=ISO-2022-JP", b"\x1b$BF|K\\\x1b(B", "日本"),
+        ("text/plain; charset=ISO-8859-1", b"\xe9", "é"),
+        ("application/json;charset=UTF-8", "Да".as_bytes(), "Да"),
     ];
-    for (parameter, text, expect) in cases {
-        let content_type = format!("text/plain; {parameter}");
-        let json = [b"{\"text\":\"", text, b"\"}"].concat();
-        let form = json.iter().fold("payload=".to_owned(), |form, byte| format!("{form}%{byte:02x}"));
-        let head =
-            format!("--b\r\nContent-Disposition: form-data; name=payload\r\nContent-Type: {content_type}\r\n\r\n");
-        let multipart = [head.as_bytes(), &json, b"\r\n--b--\r\n"].concat();
-        assert_eq!(read(&json, Some(&content_type)).unwrap(), expect, "{parameter}");
-        assert_eq!(read(form.as_bytes(), Some(&content_type)).unwrap(), expect, "{parameter}");
-        assert_eq!(read(&multipart, None).unwrap(), expect, "{parameter}");
+    for (content_type, text, expect) in cases {
+        for result in read_in_each_format(text, content_type) {
+            assert_eq!(result.unwrap(), expect, "{content_type}");
+        }
+    }
+    let without_escapes = b"payload={\"text\":\"\xc4\xe0\"}";
+    assert_eq!(read(without_escapes, Some("text/plain; charset=windows-1251")).unwrap(), "Да");
+}
+
+#[test]
+fn payload_that_does_not_decode_is_refused() {
+    let cases: [(&str, &[u8], &str); 5] = [
+        ("text/plain", b"Gr\xfc\xdfe", "not valid UTF-8"),
+        ("text/plain", b"\xc3\xa9\xc3", "not valid UTF-8"),
+        ("text/plain; charset=utf-8", b"\xe9", "not valid UTF-8"),
+        ("text/plain; charset=Shift_JIS", b"\x95", "not valid Shift_JIS"),
+        ("text/plain; charset=unknown", b"a", "\"unknown\" is not supported"),
+    ];
+    for (content_type, text, cause) in cases {
+        for result in read_in_each_format(text, content_type) {
+            let refusal = result.unwrap_err().to_string();
+            assert!(refusal.contains(cause), "{content_type}: {refusal}");
+        }
     }
 }
 
 #[test]
 fn encodings_are_read_in_json_and_in_forms() {
     let json = r#"{"text":"Grüße, 5 €"}"#;
-    let mut bodies = vec![b"{\"text\":\"Gr\xfc\xdfe, 5 \x80\"}".to_vec()];
-    for text in [json.to_owned(), format!("\u{feff}{json}\r\n")] {
-        bodies.push(text.encode_utf16().flat_map(u16::to_le_bytes).collect());
-        bodies.push(text.encode_utf16().flat_map(u16::to_be_bytes).collect());
-        bodies.push(text.into_bytes());
-    }
+    let saved = format!("\u{feff}{json}\r\n");
+    let bodies = [
+        json.as_bytes().to_vec(),
+        saved.encode_utf16().flat_map(u16::to_le_bytes).collect(),
+        saved.encode_utf16().flat_map(u16::to_be_bytes).collect(),
+        saved.into_bytes(),
+    ];
     let head = "--b\r\nContent-Disposition: form-data; name=\"log\"; filename=\"payload\"\r\n\r\nno\r\n\
                 --b\r\nContent-Disposition: form-data; name=\"payload\"\r\nContent-Type: text/plain\r\n\r\n";
     for body in bodies {
@@ -241,5 +263,7 @@ fn encodings_are_read_in_json_and_in_forms() {
             assert_eq!(read(&body, None).unwrap(), "Grüße, 5 €", "{body:?}");
         }
     }
-    assert_eq!(read(b"{\"text\":\"\xc3\xa9\xc3\"}", None).unwrap(), "é\u{fffd}");
+    let saved_form = format!("\u{feff}payload={json}\r\n");
+    let saved_form: Vec<u8> = saved_form.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    assert_eq!(read(&saved_form, None).unwrap(), "Grüße, 5 €");
 }
