@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 
 use anyhow::{Context, Result, ensure};
 use distchat_examples::{connect, local, start, wait};
-use distchat_node::{Config, Event, Node};
+use distchat_node::{Config, Node, Update};
 
 #[tokio::main]
 async fn main() -> Result<()> {
@@ -39,8 +39,8 @@ async fn main() -> Result<()> {
     let four = Node::start(on_this_machine("node4")?).await?;
     let mut events = four.subscribe();
     let five = Node::start(on_this_machine("node5")?).await?;
-    let met = wait(&mut events, |event| matches!(event, Event::Peer { connected: true, .. })).await?;
-    let Event::Peer { peer_id, .. } = met else { return Err(anyhow::anyhow!("not a peer")) };
+    let met = wait(&mut events, |event| matches!(event, Update::Peer { connected: true, .. })).await?;
+    let Update::Peer { peer_id, .. } = met else { return Err(anyhow::anyhow!("not a peer")) };
     ensure!(peer_id == five.peer_id(), "node4 met somebody else");
     println!("node4 met {}", four.peers().first().context("nobody")?.peer_id);
 

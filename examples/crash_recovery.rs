@@ -10,7 +10,7 @@
 
 use anyhow::{Result, ensure};
 use distchat_examples::{start, wait};
-use distchat_node::{Event, Page, Post, RoomError, RoomState};
+use distchat_node::{Page, Post, RoomError, RoomState, Update};
 
 #[tokio::main]
 async fn main() -> Result<()> {
@@ -52,6 +52,6 @@ async fn main() -> Result<()> {
     Ok(())
 }
 
-fn is_general_in_state(event: &Event, expected: RoomState) -> bool {
-    matches!(event, Event::Room { room, state, .. } if room.as_str() == "general" && *state == expected)
+fn is_general_in_state(event: &Update, expected: RoomState) -> bool {
+    matches!(event, Update::Room { room, state, .. } if room.as_str() == "general" && *state == expected)
 }

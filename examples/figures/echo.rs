@@ -15,7 +15,7 @@ use std::{
 
 use anyhow::{Context, Result};
 use distchat_examples::local;
-use distchat_node::{Config, Node, Room};
+use distchat_node::{Config, Node, Post, Room};
 use distchat_tests::{Key, Launch, Machine, Screen, Terminal};
 use futures::{StreamExt, stream::FuturesOrdered};
 
@@ -223,7 +223,7 @@ async fn talk(room: Room, stop: Arc<AtomicBool>) -> Result<usize> {
                 let text = line(said);
                 said += 1;
                 let room = &room;
-                pending.push_back(async move { room.broadcast(&text).await });
+                pending.push_back(async move { room.post(&Post::text(&text)).await });
             },
             Some(done) = pending.next(), if !pending.is_empty() => drop(done?),
         }

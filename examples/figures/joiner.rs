@@ -6,7 +6,7 @@ use std::{
 };
 
 use anyhow::{Context, Result, ensure};
-use distchat_node::Event;
+use distchat_node::Update;
 
 use crate::{
     least, machine,
@@ -49,8 +49,8 @@ pub(crate) async fn run(history: &Path, scratch: &Path, sources: Sources) -> Res
         let event =
             tokio::time::timeout(Duration::from_secs(20), events.next()).await.context("the joiner is stuck")?;
         match event.context("the joiner has shut down")? {
-            Event::Peer { connected: true, .. } if connected.is_none() => connected = Some(start.elapsed()),
-            Event::Message { .. } => {
+            Update::Peer { connected: true, .. } if connected.is_none() => connected = Some(start.elapsed()),
+            Update::Line { change: distchat_node::Change::Added(_), .. } => {
                 seen += 1;
                 if seen == screenful {
                     first_screen = Some(start.elapsed());

@@ -8,7 +8,7 @@ use std::{
 
 use anyhow::{Context, Result, ensure};
 use distchat_examples::local;
-use distchat_node::{Config, Node};
+use distchat_node::{Config, Node, Page};
 
 use crate::machine;
 
@@ -55,14 +55,14 @@ pub(crate) async fn child(history: &Path) -> Result<()> {
     let started = start.elapsed();
     let start = Instant::now();
     let room = node.open_room(&"general".parse()?).await?;
-    let messages = room.messages(SCREEN).await?;
+    let messages = room.lines(Page::Newest(SCREEN)).await?;
     let until_screen = start.elapsed();
     let fingerprint = room.fingerprint().await?;
     let until_fingerprint = start.elapsed();
     let cpu = machine::cpu().saturating_sub(cpu);
     ensure!(messages.len() as u64 == fingerprint.messages.min(SCREEN as u64), "the screen is not full");
     let last = messages.last().context("an empty screen")?;
-    ensure!(!last.text.is_empty(), "an empty text");
+    ensure!(!last.text().is_empty(), "an empty text");
     let loaded = machine::resident();
     tokio::time::sleep(IDLE).await;
     println!(

@@ -6,7 +6,7 @@ use std::{
 };
 
 use anyhow::{Context, Result};
-use distchat_node::{Node, Query};
+use distchat_node::{Node, Post, Query};
 use distchat_tests::transcript;
 use futures::{StreamExt, TryStreamExt};
 
@@ -20,7 +20,7 @@ pub(crate) async fn run(scratch: &Path, count: usize) -> Result<()> {
     let room = node.open_room(&"general".parse()?).await?;
     let english = transcript::texts().iter().cycle();
     let lines = english.zip(0..count).map(|(line, number)| UNSPACED.get(number % 40).unwrap_or(line));
-    let posts = futures::stream::iter(lines).map(|line| room.broadcast(line));
+    let posts = futures::stream::iter(lines).map(async |line| room.post(&Post::text(*line)).await);
     posts.buffered(1024).try_for_each(async |_| Ok(())).await?;
     // Any search tells whether the index is still being built.
     while node.search("x", 0).await?.indexing.is_some() {

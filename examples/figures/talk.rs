@@ -7,7 +7,7 @@ use std::{
 
 use anyhow::{Context, Result, ensure};
 use distchat_examples::{connect, local};
-use distchat_node::{Config, Event, Events, Node, Room};
+use distchat_node::{Change, Config, Node, Post, Room, Subscription, Update};
 use distchat_tests::transcript;
 use futures::{StreamExt, stream::FuturesOrdered};
 
@@ -27,7 +27,7 @@ const PIPELINE: usize = 512;
 pub(crate) struct Member {
     pub(crate) node: Node,
     pub(crate) room: Room,
-    pub(crate) events: Events,
+    pub(crate) events: Subscription<Update>,
 }
 
 /// Starts a node whose history is in `disk`, and opens the room that all nodes are in.
@@ -35,7 +35,7 @@ pub(crate) async fn member(disk: &Path, name: &str) -> Result<Member> {
     let config = Config { data_dir: Some(disk.to_owned()), ..local(name)? };
     let node = Node::start(config).await?;
     let room = node.open_room(&"general".parse()?).await?;
-    let events = node.events();
+    let events = node.subscribe();
     Ok(Member { node, room, events })
 }
 
@@ -63,7 +63,7 @@ pub(crate) async fn latency(disk: &Path) -> Result<()> {
     const WARM_UP: usize = 50;
     const COUNT: usize = 500;
     let nodes = cluster(disk, NODES).await?;
-    let mut readers: Vec<Events> = nodes.iter().skip(1).map(|member| member.node.events()).collect();
+    let mut readers: Vec<Subscription<Update>> = nodes.iter().skip(1).map(|member| member.node.subscribe()).collect();
     let room = &nodes.first().context("no nodes")?.room;
     let mut to_own_disk = Vec::new();
     let mut to_each_peer = Vec::new();
@@ -73,7 +73,7 @@ pub(crate) async fn latency(disk: &Path) -> Result<()> {
         let text = format!("latency {n}");
         let start = Instant::now();
         let arrivals = futures::future::join_all(readers.iter_mut().map(|events| arrival(events, &text)));
-        let posting = async { room.broadcast(&text).await.map(|_| start.elapsed()) };
+        let posting = async { room.post(&Post::text(&text)).await.map(|_| start.elapsed()) };
         let (until_stored, arrivals) = futures::join!(posting, arrivals);
         let until_stored = until_stored?;
         let arrivals = arrivals.into_iter().collect::<Option<Vec<Instant>>>().context("a node has shut down")?;
@@ -100,9 +100,9 @@ pub(crate) async fn latency(disk: &Path) -> Result<()> {
     Ok(())
 }
 
-pub(crate) async fn arrival(events: &mut Events, text: &str) -> Option<Instant> {
+pub(crate) async fn arrival(events: &mut Subscription<Update>, text: &str) -> Option<Instant> {
     while let Some(event) = events.next().await {
-        if matches!(&event, Event::Message { message, .. } if message.text == text) {
+        if matches!(&event, Update::Line { change: Change::Added(line), .. } if line.text() == text) {
             return Some(Instant::now());
         }
     }
@@ -170,7 +170,7 @@ pub(crate) async fn say(room: &Room, count: usize) -> Result<()> {
         if pending.len() >= PIPELINE {
             pending.next().await.transpose()?;
         }
-        pending.push_back(room.broadcast(line));
+        pending.push_back(async move { room.post(&Post::text(*line)).await });
     }
     while let Some(said) = pending.next().await {
         said?;

@@ -3,7 +3,7 @@
 use std::{future::Future, time::Duration};
 
 use anyhow::{Context, Result, bail};
-use distchat_node::{Config, Event, Node, Page, Room, Subscription, Update};
+use distchat_node::{Config, Node, Page, Room, Subscription, Update};
 
 /// How long an example waits for anything before it fails.
 pub const PATIENCE: Duration = Duration::from_secs(20);
@@ -40,7 +40,8 @@ pub async fn connect(from: &Node, to: &Node) -> Result<()> {
     let address = to.listeners().into_iter().next().context("the node does not listen")?;
     from.connect(address).await?;
     for (events, other) in &mut sides {
-        wait(events, |event| matches!(event, Event::Peer { peer_id, connected: true, .. } if peer_id == other)).await?;
+        wait(events, |event| matches!(event, Update::Peer { peer_id, connected: true, .. } if peer_id == other))
+            .await?;
     }
     Ok(())
 }
@@ -49,11 +50,11 @@ pub async fn connect(from: &Node, to: &Node) -> Result<()> {
 ///
 /// # Errors
 /// If it does not come in time.
-pub async fn wait(events: &mut Subscription<Update>, mut wanted: impl FnMut(&Event) -> bool) -> Result<Event> {
+pub async fn wait(events: &mut Subscription<Update>, mut wanted: impl FnMut(&Update) -> bool) -> Result<Update> {
     in_time(async {
         while let Some(update) = events.next().await {
-            if let Some(event) = update.into_event().filter(&mut wanted) {
-                return Ok(event);
+            if wanted(&update) {
+                return Ok(update);
             }
         }
         bail!("the node has shut down")

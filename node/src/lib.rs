@@ -46,7 +46,8 @@
 //! ## Running a node
 //!
 //! * **Configure and start:** [`Builder`], [`Config`], [`DEFAULT_PORT`], [`StartError`]
-//! * **Follow what happens:** [`Subscription`], [`Update`], [`Event`]
+//! * **Tell errors apart:** [`Code`]
+//! * **Follow what happens:** [`Subscription`], [`Update`], [`Reaction`]
 //! * **Connect to peers:** [`Multiaddr`], [`PeerId`], [`PeerInfo`], [`Remembered`], [`ConnectError`]
 //! * **Keep public rooms to home networks:** [`HomeGuard`], [`Homes`], [`NetworkId`], [`HeldPeer`], [`HomeError`]
 //!
@@ -59,7 +60,7 @@
 //! * **Read lines:** [`Page`], [`Body`], [`Quote`], [`Reactions`], [`Revision`], [`FoldedPage`], [`Thread`], [`ThreadPage`]
 //! * **Identify and order messages:** [`Key`], [`KEY_LEN`], [`MessageId`], [`Timestamp`]
 //! * **Learn who has a message:** [`Delivery`], [`Receipt`], [`MAX_LOOKED_UP`]
-//! * **See who is there:** [`AuthorId`], [`Person`], [`Member`], [`Typist`], [`GuestId`]
+//! * **See who is there:** [`AuthorId`], [`Person`], [`Member`], [`Typist`], [`GuestId`], [`GUEST_MARK`]
 //! * **Check names and display texts:** [`check_nick()`], [`NickError`], [`look()`], [`links()`], [`mentioned()`],
 //!   [`addressed()`], [`is_unspaced()`]
 //! * **Keep reading positions and mutes:** [`ProfileState`], [`StateChange`], [`Unread`]
@@ -105,11 +106,6 @@
 //! * **Examine a profile without a node:** [`inspect`]
 //! * **Restart tasks that crash:** [`restart`]
 //!
-//! ## Earlier releases
-//!
-//! * **Keep using their calls:** [`compat`], [`Events`], [`Updates`], [`Message`], [`Form`], [`Reaction`],
-//!   [`FILE_MARK`], [`GUEST_MARK`]
-//!
 //! # How a node is built
 //!
 //! [`Node`] owns everything, and is the registry of the rooms. Each room runs in a task of its own, under a supervisor.
@@ -120,7 +116,6 @@
 //! library need not depend on libp2p.
 
 mod account;
-pub mod compat;
 mod files;
 mod model;
 mod net;
@@ -130,8 +125,6 @@ mod room;
 mod store;
 mod util;
 
-#[doc(no_inline)]
-pub use compat::{Events, FILE_MARK, GUEST_MARK, Updates};
 pub use distchat_crdt::{
     AuthorId, DeviceId, FileRoot, Fingerprint, KEY_LEN, Key, MAX_BODY, MessageId, RoomId, RoomName, RoomNameError,
     RoomRef, Timestamp, Topic, bundle,
@@ -146,13 +139,12 @@ pub use files::{AUTO_FETCH, CopyOnDisk, CopyReader, Files, MAX_READ, Upload};
 pub use libp2p::{Multiaddr, PeerId};
 pub use model::cursor::{Arrival, ArrivalPage, Cursor, CursorError};
 pub use model::devices::{Device, DeviceError, DeviceKind, LinkState, Retirement};
-pub use model::error::{NickError, RoomError, SearchError};
+pub use model::error::{Code, NickError, RoomError, SearchError};
 pub use model::event::{
-    Event, FingerprintInfo, Form, Member, Message, PeerInfo, Reaction, Receipt, RoomInfo, RoomState, RoomTopic,
-    Statistics,
+    FingerprintInfo, Member, PeerInfo, Reaction, Receipt, RoomInfo, RoomState, RoomTopic, Statistics,
 };
 pub use model::file::{ByteSize, FileDeposit, FileError, FileState, FileStatus, SharedFile};
-pub use model::guest::GuestId;
+pub use model::guest::{GUEST_MARK, GuestId};
 pub use model::home::{HeldPeer, HomeError, HomeGuard, Homes, NetworkId};
 pub use model::inbox::cards::{InboxCard, InboxCards};
 pub use model::inbox::pages::{FoldedPage, ThreadPage};

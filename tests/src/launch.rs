@@ -57,7 +57,7 @@ impl Launch {
         }
     }
 
-    /// Runs another build of the program, such as an earlier release.
+    /// Runs another build of the program.
     pub fn program(mut self, program: impl Into<PathBuf>) -> Self {
         self.program = Some(program.into());
         self

@@ -8,7 +8,7 @@ use std::{
 
 use anyhow::{Context, Result, ensure};
 use distchat_examples::{connect, local};
-use distchat_node::Builder;
+use distchat_node::{Builder, Post};
 use distchat_tests::{Chat, Machine, PATIENCE, clock::Clock, gauge, is, is_message};
 use tokio::task::block_in_place;
 
@@ -46,14 +46,14 @@ async fn latency(disk: &Path) -> Result<()> {
     let rooms = [ann.create_private(&label).await?, ann.create_forgetting(&label, "7d".parse()?).await?];
     for room in &rooms {
         bob.accept(room.full_name().as_str()).await?;
-        room.on_disks(room.broadcast("hello").await?.key, 1).await?;
+        room.on_disks(room.post(&Post::text("hello")).await?.key, 1).await?;
     }
-    let mut events = bob.events();
+    let mut events = bob.subscribe();
     let mut times = [const { Vec::new() }; 2];
     for ping in 0..2 * PINGS {
         let text = format!("ping {ping}");
         let begun = Instant::now();
-        rooms[ping % 2].broadcast(&text).await?;
+        rooms[ping % 2].post(&Post::text(&text)).await?;
         times[ping % 2].push(arrival(&mut events, &text).await.context("bob has shut down")? - begun);
     }
     let [keeps, forgets] = times.map(|mut times| percentile(&mut times, 50));

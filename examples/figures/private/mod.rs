@@ -23,7 +23,7 @@ use distchat_crdt::{
     private::Conversation,
 };
 use distchat_examples::{connect, local};
-use distchat_node::{Builder, Node, Room, RoomName};
+use distchat_node::{Builder, Node, Post, Room, RoomName};
 
 use crate::{
     machine::percentile,
@@ -64,11 +64,11 @@ async fn rooms(disk: &Path) -> Result<()> {
         // Each round begins with another room.
         for at in (0..3).map(|turn| (round + turn) % 3) {
             let (here, there) = &pairs[at];
-            let mut events = bob.events();
+            let mut events = bob.subscribe();
             for ping in 0..PINGS {
                 let text = format!("ping {round} {ping}");
                 let begun = Instant::now();
-                here.broadcast(&text).await?;
+                here.post(&Post::text(&text)).await?;
                 latencies[at].push(arrival(&mut events, &text).await.context("bob has shut down")? - begun);
             }
             bursts[at].push(burst(here, there).await?);

@@ -11,7 +11,7 @@ use std::{
 
 use anyhow::{Result, ensure};
 use distchat_examples::local;
-use distchat_node::{Config, Node, RelayState};
+use distchat_node::{Config, Node, Post, RelayState};
 use distchat_tests::{Internet, Nat, Relay, gauge};
 use tokio::runtime::{Builder, Handle, Runtime};
 
@@ -103,7 +103,7 @@ async fn member(relay: &str, nth: usize, team: usize, invitations: &mut Vec<Stri
             room
         }
     };
-    room.broadcast("hello").await?;
+    room.post(&Post::text("hello")).await?;
     Ok(node)
 }
 

@@ -38,7 +38,7 @@ pub(crate) struct Intent {
 pub(crate) enum IntentKind {
     /// Post the user's name.
     Introduce(SecretName),
-    /// Post the [cut] of a room in its successor.
+    /// Post the [cut](super::cut) of a room in its successor.
     Cut { room: SecretName, successor: SecretName, at_ms: u64 },
     /// Post a move in the room that it leaves.
     Announce { room: SecretName, successor: Mark, left_out: Vec<AuthorId> },

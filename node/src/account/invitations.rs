@@ -189,7 +189,7 @@ impl<'a> Pending<'a> {
             relay: self.relay.as_ref().map(RelayAddress::place),
             is_team: false,
             obstacle: self.obstacle.as_ref().map(ToString::to_string),
-            obstacle_code: self.obstacle.as_ref().map(|obstacle| obstacle.code().to_owned()),
+            obstacle_code: self.obstacle.as_ref().map(|obstacle| obstacle.code()),
         }
     }
 }

@@ -7,6 +7,7 @@ use distchat_crdt::{Key, RoomName, Topic};
 use thiserror::Error;
 
 use super::{effects::Renamed, rooms::Rooms};
+use crate::model::error::Code;
 use crate::model::{
     devices::{
         decision::{Field, ProfilePart, RoomKey, Value},
@@ -45,7 +46,8 @@ impl From<StateError> for RoomError {
     fn from(error: StateError) -> Self {
         match error {
             StateError::Nick(error) => Self::Nick(error),
-            StateError::SecretName | StateError::Full => Self::Store(error.to_string()),
+            StateError::SecretName => Self::Refused { code: Code::BadRoom, why: error.to_string() },
+            StateError::Full => Self::Refused { code: Code::TooManyEntries, why: error.to_string() },
         }
     }
 }

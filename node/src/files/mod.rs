@@ -51,7 +51,7 @@ pub use self::{
     upload::Upload,
 };
 use crate::{
-    model::{error::RoomError, event::Event, file::FileError},
+    model::{error::RoomError, file::FileError, update::Update},
     net::FileRequest,
     room::{FileChange, RoomContext, Slot, Span},
     store::{Selection, StoredFile},
@@ -289,7 +289,7 @@ impl FileService {
             if was_whole {
                 let root = content.root.short();
                 let why = FileError::Damaged;
-                self.warn(why.code(), format!("the file with the hash {root}: {why}"));
+                self.warn(why.code().as_str(), format!("the file with the hash {root}: {why}"));
             }
         }
         read
@@ -306,7 +306,7 @@ impl FileService {
     }
 
     fn warn(&self, code: &'static str, message: String) {
-        self.shared.events.emit(Event::Warning { code: code.into(), message });
+        self.shared.events.emit(Update::Warning { code: code.into(), message });
     }
 }
 

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use super::error::RoomError;
+use crate::model::error::Code;
 
 /// A file that somebody has shared in a room. It is also a line of the transcript, with the same key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -77,7 +78,7 @@ pub enum FileState {
     /// The fetch has ended. Another one goes on from where it stopped.
     Failed {
         /// The [`FileError::code`].
-        code: String,
+        code: Code,
         /// What is wrong and what to do.
         message: String,
     },
@@ -188,28 +189,28 @@ pub enum FileError {
 
 impl FileError {
     /// A short name for programs.
-    pub fn code(&self) -> &'static str {
+    pub fn code(&self) -> Code {
         match self {
             Self::Room(error) => error.code(),
-            Self::Unknown => "no-such-file",
-            Self::TooLarge(_) => "file-too-large",
-            Self::NotAccepted => "not-accepted",
-            Self::NotHeld => "file-not-here",
-            Self::Damaged => "copy-damaged",
-            Self::WrongBytes => "wrong-bytes",
-            Self::WrongSize { .. } => "wrong-size",
-            Self::Quota { .. } => "file-quota",
-            Self::DiskFull => "disk-full",
-            Self::TooMany(_) => "too-many-fetches",
-            Self::Cancelled => "cancelled",
-            Self::Io(_) => "file-store",
+            Self::Unknown => Code::NoSuchFile,
+            Self::TooLarge(_) => Code::FileTooLarge,
+            Self::NotAccepted => Code::NotAccepted,
+            Self::NotHeld => Code::FileNotHere,
+            Self::Damaged => Code::CopyDamaged,
+            Self::WrongBytes => Code::WrongBytes,
+            Self::WrongSize { .. } => Code::WrongSize,
+            Self::Quota { .. } => Code::FileQuota,
+            Self::DiskFull => Code::DiskFull,
+            Self::TooMany(_) => Code::TooManyFetches,
+            Self::Cancelled => Code::Cancelled,
+            Self::Io(_) => Code::FileStore,
         }
     }
 }
 
 impl From<FileError> for FileState {
     fn from(error: FileError) -> Self {
-        Self::Failed { code: error.code().to_owned(), message: error.to_string() }
+        Self::Failed { code: error.code(), message: error.to_string() }
     }
 }
 

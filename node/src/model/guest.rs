@@ -6,3 +6,17 @@ use serde::{Deserialize, Serialize};
 /// secret, and means the same author after a restart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct GuestId(pub u32);
+
+/// What a guest's nick ends with. Peers know a guest only by this.
+pub const GUEST_MARK: &str = " (guest)";
+
+impl GuestId {
+    /// Returns the nick that a guest with this name posts first.
+    pub fn nick(name: &str) -> String {
+        format!("{name}{GUEST_MARK}")
+    }
+
+    pub(crate) fn is_nick(nick: &[u8]) -> bool {
+        nick.ends_with(GUEST_MARK.as_bytes())
+    }
+}

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use super::{error::RoomError, private::Person, serial::is_default};
+use crate::model::error::Code;
 
 /// Whether public rooms hold back strangers outside of their home networks.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -108,12 +109,12 @@ pub enum HomeError {
 
 impl HomeError {
     /// A short name for programs.
-    pub fn code(&self) -> &'static str {
+    pub fn code(&self) -> Code {
         match self {
-            Self::NotPublic(_) => "not-public",
-            Self::Off => "any-network",
-            Self::NoNetwork => "no-network",
-            Self::NoSuchHome(_) => "no-such-home",
+            Self::NotPublic(_) => Code::NotPublic,
+            Self::Off => Code::AnyNetwork,
+            Self::NoNetwork => Code::NoNetwork,
+            Self::NoSuchHome(_) => Code::NoSuchHome,
             Self::Room(error) => error.code(),
         }
     }

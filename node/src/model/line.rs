@@ -260,8 +260,8 @@ impl Line {
         quoted.is_by_user()
     }
 
-    /// Whether it asks for the user's attention: it has a [concern](Self::concern). A node of an earlier release sets no
-    /// concern, so direct messages, mentions and replies are recognised here, too.
+    /// Whether it asks for the user's attention: it has a [concern](Self::concern). A guest's lines have none, so
+    /// direct messages, mentions and replies are recognised here, too.
     pub fn is_for(&self, room: &RoomName, nick: &str) -> bool {
         !self.body.is_deleted() && (self.concern.is_some() || room.is_conversation() || self.concerns(nick))
     }
@@ -311,6 +311,14 @@ impl Body {
             Self::Text(text) | Self::Action(text) => text,
             Self::File(status) => &status.file.caption,
             Self::Deleted { .. } | Self::Unknown { .. } => "",
+        }
+    }
+
+    /// The body for a program that reads only texts: as `Display` gives it, but empty if it is deleted.
+    pub fn flat_text(&self) -> Cow<'_, str> {
+        match self {
+            Self::File(_) | Self::Unknown { .. } => self.to_string().into(),
+            _ => self.text().into(),
         }
     }
 

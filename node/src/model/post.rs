@@ -3,7 +3,7 @@
 use distchat_crdt::{AuthorId, Key};
 use serde::{Deserialize, Serialize};
 
-use super::{error::NickError, event::Message, limits::MAX_NICK};
+use super::{error::NickError, limits::MAX_NICK, line::Line};
 
 /// How many [`PostToken`]s a profile remembers: those of its latest posts that had one.
 pub(crate) const MAX_TOKENS: usize = 16_384;
@@ -87,7 +87,7 @@ pub enum Post {
         body: Vec<u8>,
     },
     /// Hides anybody's line in a team's room for all members, or shows it again. Only an admin can post this, and the last
-    /// one in the room's order holds. Nothing is erased, and release 0.6 goes on showing the line.
+    /// one in the room's order holds. Nothing is erased.
     #[serde(rename = "hide")]
     Hide {
         /// The line.
@@ -201,7 +201,7 @@ pub struct Posted {
     /// Its place in the transcript.
     pub key: Key,
     /// The post as a line of the transcript, if it is one.
-    pub line: Option<Message>,
+    pub line: Option<Line>,
 }
 
 /// The edit or retraction that holds for a line.

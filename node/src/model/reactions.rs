@@ -5,8 +5,7 @@
 use distchat_crdt::AuthorId;
 
 use super::{
-    error::{PostError, RoomError},
-    event::Reaction,
+    error::RoomError,
     limits::MAX_REACTIONS,
     line::{Line, Reactions},
     post::Post,
@@ -41,25 +40,15 @@ impl Line {
     }
 }
 
-impl Reaction {
-    /// If the author has given several emoji, returns the one that they gave last.
-    pub fn last_of_several(&self) -> Option<&str> {
-        match split(&self.emoji)[..] {
-            [_, .., last] => Some(last),
-            _ => None,
-        }
-    }
-}
-
 /// Returns a body with the emoji added.
 pub(crate) fn with(body: &str, emoji: &str) -> Result<String, RoomError> {
     let parts = distinct([split(body), split(emoji)].concat());
     if parts.len() > MAX_REACTIONS {
-        return Err(PostError::TooManyReactions.into());
+        return Err(RoomError::TooManyReactions);
     }
     let has_text = !parts.iter().copied().all(is_emoji);
     if has_text && parts.len() > 1 {
-        return Err(PostError::TextAmongReactions.into());
+        return Err(RoomError::TextAmongReactions);
     }
     Ok(parts.join(" "))
 }

@@ -3,7 +3,7 @@
 use distchat_crdt::RoomName;
 use serde::{Deserialize, Serialize};
 
-use super::event::Message;
+use super::line::Line;
 
 /// What [`crate::Node::find`] looks for. A message must pass all filters.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -56,9 +56,8 @@ pub struct Found {
 pub struct Hit {
     /// The room with the line. It may not be open.
     pub room: RoomName,
-    /// The line, as in [`crate::Room::messages`], except that `nick_shared` is never set, because a search does not
-    /// read all nicks of the room.
-    pub message: Message,
+    /// The line, with its current text. It has nothing that takes reading the room, such as reactions or `nick_shared`.
+    pub message: Line,
 }
 
 /// How much of a profile's messages the search index has taken in.

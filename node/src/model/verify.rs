@@ -1,5 +1,6 @@
 //! What the verification of a history reports.
 
+use crate::model::error::Code;
 use distchat_crdt::{AuthorId, Fingerprint, Key, RoomName};
 use thiserror::Error;
 
@@ -198,11 +199,11 @@ pub enum VerifyError {
 
 impl VerifyError {
     /// A short name for programs.
-    pub fn code(&self) -> &'static str {
+    pub fn code(&self) -> Code {
         match self {
-            Self::Closed => "closed",
-            Self::Interrupted => "interrupted",
-            Self::Store(_) => "store",
+            Self::Closed => Code::Closed,
+            Self::Interrupted => Code::Interrupted,
+            Self::Store(_) => Code::Store,
         }
     }
 }

@@ -46,19 +46,6 @@ pub enum ConnectError {
     Closed,
 }
 
-impl ConnectError {
-    /// A short identifier, for programs.
-    pub fn code(&self) -> &'static str {
-        match self {
-            Self::Unsupported(_) => "address-unsupported",
-            Self::Own(_) => "address-own",
-            Self::TooMany(_) => "too-many-addresses",
-            Self::Offline => "offline",
-            Self::Closed => "closed",
-        }
-    }
-}
-
 /// Why a request has no response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub(crate) enum RequestError {

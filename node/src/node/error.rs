@@ -7,11 +7,11 @@ use thiserror::Error;
 use super::profile::{ProfileError, SettingNames};
 use crate::{
     model::{
-        error::{NickError, RoomError},
+        error::{Code, NickError, RoomError},
         file::FileError,
         private::PrivateError,
     },
-    net::NetError,
+    net::{ConnectError, NetError},
     store::StoreError,
 };
 
@@ -45,27 +45,34 @@ impl StartError {
         }
     }
 
-    /// The exit code for a program that ends because of this error.
-    ///
-    /// - 1: anything unexpected, or others could have tampered with the directory
-    /// - 2: a name cannot be used
-    /// - 3: the profile is in use
-    /// - 4: its key cannot be used
-    /// - 5: its history cannot be used
-    /// - 6: an address cannot be used
-    pub fn exit_code(&self) -> u8 {
+    /// What kind of error this is.
+    pub fn code(&self) -> Code {
         match &self.0 {
-            StartErrorKind::Profile(ProfileError::BadName(_)) | StartErrorKind::Nick(_) => 2,
-            StartErrorKind::Profile(ProfileError::InUse { .. }) => 3,
-            StartErrorKind::Profile(ProfileError::Key { .. } | ProfileError::KeyMalformed(_)) => 4,
+            StartErrorKind::Profile(ProfileError::BadName(_)) | StartErrorKind::Nick(_) => Code::Usage,
+            StartErrorKind::Profile(ProfileError::InUse { .. }) => Code::InUse,
+            StartErrorKind::Profile(ProfileError::Key { .. } | ProfileError::KeyMalformed(_)) => Code::Key,
             StartErrorKind::Profile(ProfileError::Unsafe { path, .. }) => match path.file_name() {
-                Some(name) if name == "key" => 4,
-                Some(name) if name.as_encoded_bytes().starts_with(b"history.sqlite3") => 5,
-                _ => 1,
+                Some(name) if name == "key" => Code::Key,
+                Some(name) if name.as_encoded_bytes().starts_with(b"history.sqlite3") => Code::History,
+                _ => Code::Profile,
             },
-            StartErrorKind::Store(_) | StartErrorKind::Profile(ProfileError::Newer(_)) => 5,
-            StartErrorKind::Net(_) => 6,
-            StartErrorKind::Profile(_) | StartErrorKind::Thread => 1,
+            StartErrorKind::Store(_) | StartErrorKind::Profile(ProfileError::Newer(_)) => Code::History,
+            StartErrorKind::Net(_) => Code::Listen,
+            StartErrorKind::Profile(_) | StartErrorKind::Thread => Code::Profile,
+        }
+    }
+}
+
+// This stands here because the simulator compiles `net/error.rs` without the model.
+impl ConnectError {
+    /// A short identifier, for programs.
+    pub fn code(&self) -> Code {
+        match self {
+            Self::Unsupported(_) => Code::AddressUnsupported,
+            Self::Own(_) => Code::AddressOwn,
+            Self::TooMany(_) => Code::TooManyAddresses,
+            Self::Offline => Code::Offline,
+            Self::Closed => Code::Closed,
         }
     }
 }
@@ -118,43 +125,15 @@ pub(super) enum NodeError {
 
 impl From<NodeError> for RoomError {
     fn from(error: NodeError) -> Self {
-        Self::Store(error.to_string())
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::{account::marks::StateError, model::error::PostError, node::account_file::AccountError};
-
-    fn check(typed: impl Into<RoomError>, code: &str, text: &str) {
-        let released: RoomError = typed.into();
-        assert_eq!((released.code(), released.to_string().as_str()), (code, text));
-    }
-
-    fn unwritable() -> Unwritable {
-        Unwritable { path: "account.cbor".into(), error: io::Error::other("no space") }
-    }
-
-    #[test]
-    fn typed_errors_keep_their_released_codes_and_texts() {
-        check(
-            PostError::TokenReused,
-            "token-reused",
-            "this token was used for another message, so nothing was posted: take a new one",
-        );
-        check(PostError::TokenReusedForTexts, "store", "this token was used for other texts: take a new one");
-        check(StateError::Nick(NickError), "bad-nick", &NickError.to_string());
-        check(StateError::Full, "store", "a profile remembers 65536 rooms or mutes: forget some first");
-        check(AccountError::Closed, "closed", "distchat has shut down");
-        check(AccountError::Refused(RoomError::Empty.into()), "empty", "the message is empty");
-        check(AccountError::Unwritable(unwritable()), "store", "account.cbor cannot be written: no space");
-        check(NodeError::NoAlias(PrivateError::NoInvitation), "store", "there is no such invitation");
-        check(
-            NodeError::DeletionUnsaved(unwritable()),
-            "store",
-            "account.cbor cannot be written: no space; the deletion is repeated at the next start, so do not use the \
-             room until then",
-        );
+        let code = match &error {
+            NodeError::NoAlias(cause) => cause.code(),
+            NodeError::TooManyForgetting { .. } => Code::TooManyRooms,
+            NodeError::NotInInbox | NodeError::NoThread => Code::NoSuchMessage,
+            NodeError::FilesRemain(_)
+            | NodeError::DeletionUnsaved(_)
+            | NodeError::Unwritable(_)
+            | NodeError::Decision(_) => return Self::Store(error.to_string()),
+        };
+        Self::Refused { code, why: error.to_string() }
     }
 }

@@ -155,17 +155,17 @@ impl Node {
     /// ```
     /// # #[tokio::main]
     /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// use distchat_node::{Config, Node};
+    /// use distchat_node::{Config, Node, Page, Post};
     ///
     /// # let directory = tempfile::tempdir()?;
     /// let config = Config { data_dir: Some(directory.path().into()), offline: true, ..Config::default() };
     /// let node = Node::start(config.clone()).await?;
-    /// node.open_room(&"general".parse()?).await?.broadcast("remember me").await?;
+    /// node.open_room(&"general".parse()?).await?.post(&Post::text("remember me")).await?;
     /// node.shutdown().await;
     ///
     /// let node = Node::start(config).await?;
     /// let room = node.open_room(&"general".parse()?).await?;
-    /// assert_eq!(room.messages(10).await?[0].text, "remember me");
+    /// assert_eq!(room.lines(Page::Newest(10)).await?[0].text(), "remember me");
     /// # node.shutdown().await;
     /// # Ok(())
     /// # }
@@ -232,8 +232,8 @@ impl Node {
     /// Rooms are opened and left one after the other. Once it is this room's turn, it is opened even if the caller stops
     /// waiting.
     ///
-    /// A history of more than about 20,000 messages is still loading when this returns. [`Room::messages`] does not
-    /// wait for that, but all other commands do. [`crate::Event::Room`] reports when the history is loaded.
+    /// A history of more than about 20,000 messages is still loading when this returns. [`Room::lines`] does not
+    /// wait for that, but all other commands do. [`crate::Update::Room`] reports when the history is loaded.
     ///
     /// Idle rooms cost next to nothing, so thousands may be open. If more than a few dozen are, the idle ones are put
     /// to sleep. They wake when something happens in them, or when they are used.
@@ -282,7 +282,7 @@ impl Node {
     }
 
     /// Makes all rooms ask their peers for receipts of the messages written here since the node started, for as long as it
-    /// runs. [`crate::Event::Receipt`] reports the answers. Unlike repeated calls of [`Room::delivered`], this wakes no idle room.
+    /// runs. [`crate::Update::Receipt`] reports the answers. Unlike repeated calls of [`Room::delivered`], this wakes no idle room.
     /// A room stays awake until its messages are delivered.
     pub fn watch_receipts(&self) {
         self.inner.shared.watches_receipts.store(true, Ordering::Relaxed);
@@ -342,7 +342,7 @@ impl Node {
     /// ```
     /// # #[tokio::main]
     /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// use distchat_node::{Config, Event, Node};
+    /// use distchat_node::{Change, Config, Node, Post, Update};
     ///
     /// # let config = |profile: &str| Config {
     /// #     profile: profile.into(),
@@ -354,15 +354,15 @@ impl Node {
     /// # };
     /// let alice = Node::start(config("alice")).await?;
     /// let bob = Node::start(config("bob")).await?;
-    /// let mut events = bob.events();
+    /// let mut events = bob.subscribe();
     /// bob.open_room(&"general".parse()?).await?;
     /// let room = alice.open_room(&"general".parse()?).await?;
-    /// room.broadcast("said before you came").await?;
+    /// room.post(&Post::text("said before you came")).await?;
     ///
     /// alice.connect(bob.listeners().remove(0)).await?;
     /// while let Some(event) = events.next().await {
-    ///     if let Event::Message { message, .. } = event {
-    ///         assert_eq!((&*message.nick, &*message.text), ("alice", "said before you came"));
+    ///     if let Update::Line { change: Change::Added(line), .. } = event {
+    ///         assert_eq!((&*line.nick, line.text()), ("alice", "said before you came"));
     ///         break;
     ///     }
     /// }

@@ -147,11 +147,11 @@ impl Node {
     /// ```
     /// # #[tokio::main]
     /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// use distchat_node::{Config, Node, Verified};
+    /// use distchat_node::{Config, Node, Post, Verified};
     ///
     /// # let config = Config { memory: true, offline: true, ..Config::default() };
     /// let node = Node::start(config).await?;
-    /// node.open_room(&"general".parse()?).await?.broadcast("hello").await?;
+    /// node.open_room(&"general".parse()?).await?.post(&Post::text("hello")).await?;
     ///
     /// let mut verification = node.verify().await?;
     /// while let Some(verified) = verification.step().await? {

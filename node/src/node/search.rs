@@ -31,15 +31,15 @@ impl Node {
     /// ```
     /// # #[tokio::main]
     /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// use distchat_node::{Config, Node};
+    /// use distchat_node::{Config, Node, Post};
     ///
     /// # let config = Config { memory: true, mdns: false, same_machine: false, ..Config::default() };
     /// let node = Node::start(config).await?;
-    /// node.open_room(&"general".parse()?).await?.broadcast("Meet me at the café").await?;
+    /// node.open_room(&"general".parse()?).await?.post(&Post::text("Meet me at the café")).await?;
     ///
     /// let found = node.search("cafe MEE", 50).await?;
     /// for hit in &found.hits {
-    ///     println!("{} <{}> {}", hit.room, hit.message.nick, hit.message.text);
+    ///     println!("{} <{}> {}", hit.room, hit.message.nick, hit.message.body);
     /// }
     /// if let Some(indexing) = found.indexing {
     ///     println!("still being indexed: {} of {}", indexing.done, indexing.of);
@@ -197,7 +197,7 @@ impl Search<'_> {
         for hit in &self.hits {
             if !self.is_by_third_party(hit, me) {
                 let message = room::shown(me, &hit.message, hit.nick.clone(), horizon);
-                hits.push(Hit { room: self.account_rooms.shown(&hit.room), message: (&message).into() });
+                hits.push(Hit { room: self.account_rooms.shown(&hit.room), message });
             }
         }
         Found { hits, indexing: self.indexing }

@@ -44,7 +44,6 @@ use crate::{
     account::{homes::PublicRooms, plan, rooms::RoomEntry},
     files::{self, Catalog},
     model::{
-        event::Event,
         home::HomeGuard,
         limits::MAX_NICK,
         post::check_nick,
@@ -65,7 +64,7 @@ const BACKLOG_LIFETIME: Duration = Duration::from_secs(10);
 
 impl Node {
     /// Like [`Node::subscribe`], but begins with what people have done since the node began to start. This needs
-    /// [`Builder::backlog`]. If any of that is no longer kept, an [`Event::Warning`] with the code `lagged` says so.
+    /// [`Builder::backlog`]. If any of that is no longer kept, an [`Update::Warning`] with the code `lagged` says so.
     pub fn subscribe_from_start(&self) -> Subscription<Update> {
         self.inner.shared.events.subscribe_from_start()
     }
@@ -415,7 +414,7 @@ async fn save(
     let warn = |code: &'static str, content: &'static str| {
         move |why| {
             let message = format!("{content} cannot be remembered in {why}");
-            events.emit(Event::Warning { code: code.into(), message });
+            events.emit(Update::Warning { code: code.into(), message });
         }
     };
     tokio::join!(
@@ -458,17 +457,17 @@ async fn watch_network(
         };
         match event {
             NetEvent::Connected { peer, address } => {
-                shared.events.emit(Event::Peer { peer_id: peer, author: None, connected: true, address });
+                shared.events.emit(Update::Peer { peer_id: peer, author: None, connected: true, address });
             }
             NetEvent::Disconnected { peer, address } => {
                 let author = shared.forget_proof(&peer);
                 for slot in rooms.slots() {
                     slot.peer_gone(&peer);
                 }
-                shared.events.emit(Event::Peer { peer_id: peer, author, connected: false, address });
+                shared.events.emit(Update::Peer { peer_id: peer, author, connected: false, address });
             }
             NetEvent::Reached { address } => shared.events.emit(Update::Reached { address }),
-            NetEvent::Warning { code, message } => shared.events.emit(Event::Warning { code: code.into(), message }),
+            NetEvent::Warning { code, message } => shared.events.emit(Update::Warning { code: code.into(), message }),
         }
     }
 }
@@ -479,7 +478,7 @@ fn warn_network_stopped(events: &EventHub, ended: Result<(), JoinError>) {
         Err(error) => error.to_string(),
     };
     let message = format!("the network has stopped ({why}): messages stay on this computer until you restart distchat");
-    events.emit(Event::Warning { code: "network-stopped".into(), message });
+    events.emit(Update::Warning { code: "network-stopped".into(), message });
 }
 
 /// Watches the disk. Whenever it works again, lets the sleeping rooms go on; those that are awake see it themselves.

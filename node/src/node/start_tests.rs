@@ -3,6 +3,7 @@
 use std::{fs, net::TcpListener};
 
 use super::{tests::config, *};
+use crate::Post;
 
 /// The kinds of damage to a history, and what the warning about each contains.
 const DAMAGES: [(&str, &str); 3] =
@@ -21,7 +22,7 @@ async fn damaged(what: &str) -> (tempfile::TempDir, Config) {
     let node = Node::start(config(&running)).await.unwrap();
     let room = node.open_room(&"general".parse().unwrap()).await.unwrap();
     for number in 0..3 {
-        room.broadcast(&format!("line {number}")).await.unwrap();
+        room.post(&Post::text(format!("line {number}"))).await.unwrap();
     }
     let from = running.path().join("alice");
     let to = killed.path().join("alice");

@@ -18,8 +18,9 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
+use crate::model::update::Update;
 use crate::{
-    model::event::{Event, RoomState},
+    model::event::RoomState,
     room::{self, RoomContext, RoomFailure, Slot},
     store::StoreError,
     util::restart::Decision,
@@ -84,7 +85,7 @@ impl Supervisor {
         }
         if crash.cause == CrashCause::DamagedHistory {
             let message = format!("room `{}` cannot be used for now: {}", slot.name, crash.description);
-            self.shared.events.emit(Event::Warning { code: "history-damaged".into(), message });
+            self.shared.events.emit(Update::Warning { code: "history-damaged".into(), message });
             return Decision::GiveUp;
         }
         slot.count_crash(Instant::now())

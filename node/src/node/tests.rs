@@ -10,9 +10,9 @@ use distchat_crdt::{Draft, Keypair, RoomId, Timestamp};
 use distchat_crdt::Signer;
 
 use super::*;
-use crate::Event;
-use crate::SearchError;
+use crate::model::error::Code;
 use crate::util::restart::MAX_RESTARTS;
+use crate::{Page, Post, SearchError, Update};
 
 pub(super) fn config(name: &str) -> Config {
     Config {
@@ -32,7 +32,12 @@ async fn start(name: &str) -> (Node, Room) {
 }
 
 pub(super) async fn texts(room: &Room) -> Vec<(String, String)> {
-    room.messages(100).await.unwrap().into_iter().map(|message| (message.nick, message.text)).collect()
+    room.lines(Page::Newest(100))
+        .await
+        .unwrap()
+        .into_iter()
+        .map(|message| (message.nick.clone(), message.text().to_owned()))
+        .collect()
 }
 
 /// Waits until a condition holds. It polls, because nothing signals the change.
@@ -47,7 +52,7 @@ pub(super) async fn until(condition: impl Fn() -> bool) {
 async fn room_lets_other_tasks_run_during_a_burst() {
     const BATCHES: usize = 16;
     let (node, room) = start("alice").await;
-    room.broadcast("first").await.unwrap();
+    room.post(&Post::text("first")).await.unwrap();
     room.fingerprint().await.unwrap();
     let before = room.info().messages;
     let texts = ["a line"; 256];
@@ -67,7 +72,7 @@ async fn room_lets_other_tasks_run_during_a_burst() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn post_at_the_final_crash_reports_its_true_result() {
     let (node, room) = start("alice").await;
-    let mut events = node.events();
+    let mut events = node.subscribe();
     for _ in 0..MAX_RESTARTS {
         room.crash().await.unwrap();
         wait_state(&mut events, RoomState::Restarted).await;
@@ -78,7 +83,7 @@ async fn post_at_the_final_crash_reports_its_true_result() {
     store.hold(held).await;
     let said = {
         let room = room.clone();
-        tokio::spawn(async move { room.broadcast("famous last words").await })
+        tokio::spawn(async move { room.post(&Post::text("famous last words")).await })
     };
     until(|| store.queued() > 0).await;
     room.crash().await.unwrap();
@@ -87,7 +92,10 @@ async fn post_at_the_final_crash_reports_its_true_result() {
     if room.info().state != RoomState::Failed {
         drop(release);
     }
-    assert_eq!(said.await.unwrap().map(|message| message.text), Ok("famous last words".to_owned()));
+    assert_eq!(
+        said.await.unwrap().map(|posted| posted.line.unwrap().text().to_owned()),
+        Ok("famous last words".to_owned())
+    );
     wait_state(&mut events, RoomState::Failed).await;
     room.restart().await.unwrap();
     until(|| room.info().state == RoomState::Restarted).await;
@@ -99,13 +107,13 @@ async fn post_at_the_final_crash_reports_its_true_result() {
 async fn nick_that_missed_the_disk_is_posted_again() {
     let (node, room) = start("alice").await;
     let store = node.inner.shared.store.clone();
-    let mut events = node.events();
+    let mut events = node.subscribe();
     store.sql("CREATE TEMP TRIGGER full BEFORE INSERT ON message BEGIN SELECT RAISE(ABORT, 'no space'); END").await;
-    room.broadcast("lost").await.unwrap_err();
+    room.post(&Post::text("lost")).await.unwrap_err();
     store.sql("DROP TRIGGER full").await;
     // Until the room is loaded again it refuses messages, and the caller gets an error.
     wait_state(&mut events, RoomState::Restarted).await;
-    room.broadcast("found").await.unwrap();
+    room.post(&Post::text("found")).await.unwrap();
     assert_eq!(texts(&room).await, [("alice".into(), "found".into())]);
     node.shutdown().await;
 }
@@ -117,14 +125,15 @@ async fn concurrent_posts_keep_their_order() {
     for round in 0..5 {
         let saying = (0..2000).map(|n| {
             let room = room.clone();
-            async move { room.broadcast(&format!("line {n}")).await.unwrap() }
+            async move { room.post(&Post::text(format!("line {n}"))).await.unwrap() }
         });
         while round > 0 && tokio::task::coop::has_budget_remaining() {
             tokio::task::consume_budget().await;
         }
         let said = futures::future::join_all(saying).await;
-        let moved = said.windows(2).position(|pair| pair[0].seq >= pair[1].seq);
-        assert_eq!(moved.map(|at| (&said[at].text, &said[at + 1].text)), None, "in round {round}");
+        let said: Vec<_> = said.into_iter().map(|posted| posted.line.unwrap()).collect();
+        let moved = said.array_windows().position(|[first, second]| first.seq >= second.seq);
+        assert_eq!(moved.map(|at| (said[at].text(), said[at + 1].text())), None, "in round {round}");
     }
     node.shutdown().await;
 }
@@ -148,20 +157,20 @@ async fn cancelled_shutdown_still_completes() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn events_requested_after_shutdown_are_ended() {
     let (node, _) = start("alice").await;
-    let mut events = node.events();
+    let mut events = node.subscribe();
     node.shutdown().await;
     while events.next().await.is_some() {}
     assert_eq!(events.next().now_or_never(), Some(None), "once more");
-    assert_eq!(node.events().next().now_or_never(), Some(None), "a new reader");
+    assert_eq!(node.subscribe().next().now_or_never(), Some(None), "a new reader");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn cancelled_leave_still_leaves_the_room() {
     let (node, mut room) = start("alice").await;
     let name = room.name().clone();
-    room.broadcast("hello").await.unwrap();
+    room.post(&Post::text("hello")).await.unwrap();
     let store = node.inner.shared.store.clone();
-    let mut events = node.events();
+    let mut events = node.subscribe();
     for so_far in ["as soon as it began", "while the disk was waited for"] {
         let (release, held) = sync_channel(0);
         store.hold(held).await;
@@ -178,7 +187,7 @@ async fn cancelled_leave_still_leaves_the_room() {
         drop(release);
         let left = tokio::time::timeout(Duration::from_secs(60), wait_state(&mut events, RoomState::Left));
         left.await.unwrap_or_else(|_| panic!("it stays: {so_far}"));
-        assert_eq!(room.broadcast("still here?").await, Err(RoomError::Left(name.clone())), "{so_far}");
+        assert_eq!(room.post(&Post::text("still here?")).await, Err(RoomError::Left(name.clone())), "{so_far}");
         // The room can be opened again at once, and still has its history.
         room = node.open_room(&name).await.unwrap();
         assert_eq!(texts(&room).await, [("alice".into(), "hello".into())]);
@@ -211,19 +220,19 @@ async fn unpolled_room_future_blocks_nobody() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn rooms_are_opened_though_the_network_has_given_up() {
     let (node, room) = start("alice").await;
-    let mut events = node.events();
+    let mut events = node.subscribe();
     let mut warning = String::new();
     while warning != "network-stopped" {
         node.inner.shared.network.crash().await;
         warning = loop {
-            if let Event::Warning { code, .. } = events.next().await.unwrap() {
+            if let Update::Warning { code, .. } = events.next().await.unwrap() {
                 break code.into_owned();
             }
         };
     }
     let other = node.open_room(&"other".parse().unwrap()).await.unwrap();
     for room in [&room, &other] {
-        room.broadcast("to whom it may concern").await.unwrap();
+        room.post(&Post::text("to whom it may concern")).await.unwrap();
         node.leave_room(room.name()).await.unwrap();
         assert_eq!(texts(&node.open_room(room.name()).await.unwrap()).await.len(), 1);
     }
@@ -239,7 +248,7 @@ async fn leave_cancelled_before_its_turn_keeps_the_room() {
     // This call waits for the same lock. If the room were still being left, it would be gone afterwards.
     node.open_room(&"other".parse().unwrap()).await.unwrap();
     assert!(node.room(room.name()).is_some());
-    room.broadcast("still here").await.unwrap();
+    room.post(&Post::text("still here")).await.unwrap();
     node.shutdown().await;
 }
 
@@ -259,7 +268,7 @@ async fn cancelled_open_leaves_no_orphan_room() {
     let entered = tokio::time::timeout(Duration::from_secs(60), until(|| node.room(&name).is_some()));
     entered.await.expect("the room that was entered is known");
     let room = node.open_room(&name).await.unwrap();
-    room.broadcast("hello").await.unwrap();
+    room.post(&Post::text("hello")).await.unwrap();
     assert_eq!((node.rooms().len(), texts(&room).await.len()), (1, 1));
     node.shutdown().await;
 }
@@ -273,30 +282,30 @@ async fn the_newest_messages_are_read_while_the_history_is_loaded() {
     let room = node.open_room(&name).await.unwrap();
     let saying = (0..300).map(|n| {
         let room = room.clone();
-        async move { room.broadcast(&format!("line {n}")).await.unwrap() }
+        async move { room.post(&Post::text(format!("line {n}"))).await.unwrap() }
     });
     futures::future::join_all(saying).await;
     let before = room.fingerprint().await.unwrap();
     node.leave_room(&name).await.unwrap();
 
-    let mut events = node.events();
+    let mut events = node.subscribe();
     let loading = node.inner.shared.store.hold_loading().await;
     let room = node.open_room(&name).await.unwrap();
     let newest = texts(&room).await;
     assert_eq!(newest.len(), 100);
     assert_eq!(newest.last(), Some(&("alice".into(), "line 299".into())));
-    let earlier = room.messages_before(distchat_crdt::Key::MIN, 5).await.unwrap();
+    let earlier = room.lines(Page::Before(distchat_crdt::Key::MIN, 5)).await.unwrap();
     assert_eq!(earlier, []);
     // Commands that need the whole room wait until it is loaded.
     let said = {
         let room = room.clone();
-        tokio::spawn(async move { room.broadcast("line 300").await })
+        tokio::spawn(async move { room.post(&Post::text("line 300")).await })
     };
     assert_eq!(room.info().messages, 0);
     drop(loading);
     said.await.unwrap().unwrap();
     let opened = events.next().await.unwrap();
-    let Event::Room { messages, fingerprint, state, .. } = opened else { panic!("{opened:?}") };
+    let Update::Room { messages, fingerprint, state, .. } = opened else { panic!("{opened:?}") };
     assert_eq!((messages, fingerprint, state), (before.messages, before.fingerprint, RoomState::Open));
     assert_eq!(texts(&room).await.last(), Some(&("alice".into(), "line 300".into())));
     node.shutdown().await;
@@ -311,9 +320,9 @@ async fn rooms_that_are_not_open_are_searched_too() {
     let mut said = Vec::new();
     for name in &names {
         let room = node.open_room(name).await.unwrap();
-        let first = room.broadcast("hello world").await.unwrap();
-        room.act("waves hello").await.unwrap();
-        said.push(room.reply(first.key, "hello again").await.unwrap());
+        let first = room.post(&Post::text("hello world")).await.unwrap();
+        room.post(&Post::Action { text: "waves hello".into() }).await.unwrap();
+        said.push(room.post(&Post::Reply { to: first.key, text: "hello again".into() }).await.unwrap());
     }
     node.shutdown().await;
     assert_eq!(node.search("hello", 9).await, Err(SearchError::Closed));
@@ -322,14 +331,20 @@ async fn rooms_that_are_not_open_are_searched_too() {
     let node = Node::start(config()).await.unwrap();
     let found = node.search("HELLO aga", 9).await.unwrap();
     assert_eq!(found.indexing, None);
-    let expect: Vec<_> =
-        names.iter().cloned().zip(said).map(|(room, message)| crate::Hit { room, message }).rev().collect();
+    let expect: Vec<_> = names
+        .iter()
+        .cloned()
+        .zip(said)
+        .map(|(room, posted)| crate::Hit { room, message: posted.line.unwrap() })
+        .rev()
+        .collect();
     assert_eq!(found.hits, expect);
     let found = node.search("hello", 9).await.unwrap();
     assert_eq!(found.hits.len(), 6);
     assert!(found.hits.iter().all(|hit| hit.message.nick == "alice" && hit.message.own && !hit.message.future));
-    let forms: Vec<_> = found.hits.iter().map(|hit| hit.message.form).collect();
-    assert!(matches!(forms[..3], [crate::Form::Reply(_), crate::Form::Action, crate::Form::Text]), "{forms:?}");
+    let forms: Vec<_> =
+        found.hits.iter().map(|hit| (hit.message.quote.is_some(), hit.message.body.is_action())).collect();
+    assert_eq!(forms[..3], [(true, false), (false, true), (false, false)], "{forms:?}");
     node.shutdown().await;
 }
 
@@ -342,15 +357,15 @@ async fn a_message_that_crashes_its_room_each_time_is_set_aside_and_the_room_liv
         let node = Node::start(config()).await.unwrap();
         let room = node.open_room(&"general".parse().unwrap()).await.unwrap();
         let other = node.open_room(&"other".parse().unwrap()).await.unwrap();
-        room.broadcast("before").await.unwrap();
-        let mut events = node.events();
+        room.post(&Post::text("before")).await.unwrap();
+        let mut events = node.subscribe();
         // The message is on disk before it is processed for display, so the call succeeds.
         if as_name {
-            room.set_nick(crate::room::CRASHES).await.unwrap();
+            room.post(&Post::Nick { nick: crate::room::CRASHES.into() }).await.unwrap();
         } else {
             // The room crashes meanwhile, so the result of this call does not matter here.
             let room = room.clone();
-            tokio::spawn(async move { room.broadcast(crate::room::CRASHES).await });
+            tokio::spawn(async move { room.post(&Post::text(crate::room::CRASHES)).await });
         }
         let line_count = if as_name { 1 } else { 2 };
         let shown = loop {
@@ -363,11 +378,11 @@ async fn a_message_that_crashes_its_room_each_time_is_set_aside_and_the_room_liv
         let mut restarts = 0;
         let named = loop {
             match events.next().await.unwrap() {
-                Event::Room { room: crashed, state, .. } => {
+                Update::Room { room: crashed, state, .. } => {
                     assert_eq!((crashed.as_str(), state), ("general", RoomState::Restarted));
                     restarts += 1;
                 }
-                Event::Warning { code, message } => {
+                Update::Warning { code, message } => {
                     assert_eq!(code, "message-withheld");
                     break message;
                 }
@@ -383,7 +398,7 @@ async fn a_message_that_crashes_its_room_each_time_is_set_aside_and_the_room_liv
         };
         assert_eq!(shown.iter().map(|(_, text)| text.as_str()).collect::<Vec<_>>(), expect);
 
-        room.broadcast("found").await.unwrap();
+        room.post(&Post::text("found")).await.unwrap();
         assert_eq!(node.search("found", 10).await.unwrap().hits.len(), 1);
         assert_eq!(node.search("crashes", 10).await.unwrap().hits, [], "what is not shown is not found");
 
@@ -411,22 +426,25 @@ async fn a_message_of_another_node_that_crashes_its_room_is_set_aside_and_nobody
     let config_of_alice = || Config { memory: false, data_dir: Some(disk.path().to_owned()), ..config("alice") };
     let alice = Node::start(config_of_alice()).await.unwrap();
     let bob = Node::start(config("bob")).await.unwrap();
-    let mut bobs_events = bob.events();
+    let mut bobs_events = bob.subscribe();
     bob.connect(alice.listeners().remove(0)).await.unwrap();
     let [general, other] = ["general", "other"].map(|name| name.parse::<crate::RoomName>().unwrap());
     let at_alice = alice.open_room(&general).await.unwrap();
     let other_at_alice = alice.open_room(&other).await.unwrap();
     let at_bob = bob.open_room(&general).await.unwrap();
     let other_at_bob = bob.open_room(&other).await.unwrap();
-    let mut events = alice.events();
-    let said = at_bob.broadcast(crate::room::CRASHES_OTHERS).await.unwrap();
+    let mut events = alice.subscribe();
+    let said = at_bob.post(&Post::text(crate::room::CRASHES_OTHERS)).await.unwrap();
     let named = loop {
         match events.next().await.unwrap() {
-            Event::Warning { code, message } if code == "message-withheld" => break message,
+            Update::Warning { code, message } if code == "message-withheld" => break message,
             _ => {}
         }
     };
-    assert!(named.contains(" of room `general` crashes the program") && named.contains(&said.id.short()), "{named}");
+    assert!(
+        named.contains(" of room `general` crashes the program") && named.contains(&said.key.id.short()),
+        "{named}"
+    );
 
     // Both nodes go on, in both directions and in both rooms.
     for (from, to, text) in [
@@ -435,7 +453,7 @@ async fn a_message_of_another_node_that_crashes_its_room_is_set_aside_and_nobody
         (&other_at_bob, &other_at_alice, "elsewhere"),
         (&other_at_alice, &other_at_bob, "elsewhere, too"),
     ] {
-        from.broadcast(text).await.unwrap();
+        from.post(&Post::text(text)).await.unwrap();
         let heard = async {
             while texts(to).await.last().map(|(_, text)| text.clone()) != Some(text.to_owned()) {
                 tokio::time::sleep(Duration::from_millis(5)).await;
@@ -449,7 +467,7 @@ async fn a_message_of_another_node_that_crashes_its_room_is_set_aside_and_nobody
     assert_eq!(texts(&at_bob).await[0].1, crate::room::CRASHES_OTHERS, "and shown where it does no harm");
     bob.shutdown().await;
     while let Some(event) = bobs_events.next().await {
-        let alarming = matches!(event, Event::Warning { .. } | Event::Room { state: RoomState::Restarted, .. });
+        let alarming = matches!(event, Update::Warning { .. } | Update::Room { state: RoomState::Restarted, .. });
         assert!(!alarming, "he has noticed: {event:?}");
     }
 
@@ -472,7 +490,7 @@ async fn messages_committed_with_a_crashing_one_are_reported_once() {
     let room = alice.open_room(&name).await.unwrap();
     let at_bob = bob.open_room(&name).await.unwrap();
     for text in ["one", crate::room::CRASHES_OTHERS, "two"] {
-        at_bob.broadcast(text).await.unwrap();
+        at_bob.post(&Post::text(text)).await.unwrap();
     }
     let mut messages = at_bob.export(None, usize::MAX).await.unwrap().messages;
     bob.shutdown().await;
@@ -485,7 +503,7 @@ async fn messages_committed_with_a_crashing_one_are_reported_once() {
         messages.push(draft.sign(&forked).unwrap().bytes().to_vec());
     }
 
-    let mut events = alice.events();
+    let mut events = alice.subscribe();
     let store = alice.inner.shared.store.clone();
     let (release, held) = sync_channel(0);
     store.hold(held).await;
@@ -496,20 +514,20 @@ async fn messages_committed_with_a_crashing_one_are_reported_once() {
     until(|| store.queued() > 0).await;
     let saying = tokio::spawn({
         let room = room.clone();
-        async move { room.broadcast("three").await }
+        async move { room.post(&Post::text("three")).await }
     });
     until(|| store.queued() > 1).await;
     drop(release);
     importing.await.unwrap().unwrap();
     saying.await.unwrap().unwrap();
-    room.broadcast("four").await.unwrap();
+    room.post(&Post::text("four")).await.unwrap();
 
     let mut told = Vec::new();
     let mut forks = Vec::new();
     while told.last().is_none_or(|(text, _)| text != "four") {
         match events.next().await.unwrap() {
-            Event::Message { message, .. } => told.push((message.text.clone(), message.late)),
-            Event::Forked { author, .. } => forks.push(author),
+            Update::Line { change: crate::Change::Added(line), .. } => told.push((line.text().to_owned(), line.late)),
+            Update::Forked { author, .. } => forks.push(author),
             _ => {}
         }
     }
@@ -527,9 +545,9 @@ async fn damage_found_at_runtime_is_reported_and_repaired_at_next_start() {
     let room = node.open_room(&"general".parse().unwrap()).await.unwrap();
     let other = node.open_room(&"other".parse().unwrap()).await.unwrap();
     for text in ["one", "two", "three"] {
-        room.broadcast(text).await.unwrap();
+        room.post(&Post::text(text)).await.unwrap();
     }
-    let mut events = node.events();
+    let mut events = node.subscribe();
     let store = node.inner.shared.store.clone();
     store.sql("DROP TRIGGER message_removed; DELETE FROM message WHERE room = 1 AND seq = 1").await;
     room.crash().await.unwrap();
@@ -537,8 +555,8 @@ async fn damage_found_at_runtime_is_reported_and_repaired_at_next_start() {
     let mut told = None;
     while states.last() != Some(&RoomState::Failed) {
         match events.next().await.unwrap() {
-            Event::Room { state, .. } => states.push(state),
-            Event::Warning { code, message } => told = Some((code, message)),
+            Update::Room { state, .. } => states.push(state),
+            Update::Warning { code, message } => told = Some((code, message)),
             _ => {}
         }
     }
@@ -548,46 +566,46 @@ async fn damage_found_at_runtime_is_reported_and_repaired_at_next_start() {
         code == "history-damaged" && message.contains("general") && message.contains("the next start"),
         "{message}"
     );
-    other.broadcast("still here").await.unwrap();
+    other.post(&Post::text("still here")).await.unwrap();
     node.shutdown().await;
 
     let node = Node::start(config()).await.unwrap();
     assert!(node.warnings()[0].contains("was damaged"), "{:?}", node.warnings());
     let room = node.open_room(&"general".parse().unwrap()).await.unwrap();
-    room.broadcast("four").await.unwrap();
+    room.post(&Post::text("four")).await.unwrap();
     let texts: Vec<String> = texts(&room).await.into_iter().map(|(_, text)| text).collect();
     assert!(texts.ends_with(&["three".into(), "four".into()]), "{texts:?}");
     node.shutdown().await;
 }
 
-async fn wait_state(events: &mut crate::Events, wanted: RoomState) {
-    while !matches!(events.next().await.unwrap(), Event::Room { state, .. } if state == wanted) {}
+async fn wait_state(events: &mut crate::Subscription<Update>, wanted: RoomState) {
+    while !matches!(events.next().await.unwrap(), Update::Room { state, .. } if state == wanted) {}
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_room_whose_disk_is_full_pauses_and_goes_on() {
     let (node, room) = start("alice").await;
     let other = node.open_room(&"other".parse().unwrap()).await.unwrap();
-    let said = room.broadcast("before").await.unwrap();
-    let mut events = node.events();
+    let said = room.post(&Post::text("before")).await.unwrap();
+    let mut events = node.subscribe();
     let store = node.inner.shared.store.clone();
     store.sql("PRAGMA max_page_count = 1").await;
     let long = "x".repeat(16_000);
     for room in [&room, &room, &other] {
-        let error = room.broadcast(&long).await.unwrap_err();
-        assert_eq!(error.code(), "room-paused", "{error}");
+        let error = room.post(&Post::text(&long)).await.unwrap_err();
+        assert_eq!(error.code(), Code::RoomPaused, "{error}");
         assert!(error.to_string().contains("free some"), "{error}");
     }
     wait_state(&mut events, RoomState::Paused).await;
     assert_eq!([room.info().state, other.info().state], [RoomState::Paused; 2]);
-    assert_eq!(room.messages(10).await.unwrap(), [said]);
-    assert_eq!(room.import(Vec::new()).await.unwrap_err().code(), "room-paused");
+    assert_eq!(room.lines(Page::Newest(10)).await.unwrap(), [said.line.unwrap()]);
+    assert_eq!(room.import(Vec::new()).await.unwrap_err().code(), Code::RoomPaused);
     assert_eq!(room.export(None, 1000).await.unwrap().messages.len(), 2);
     room.crash().await.unwrap();
-    assert_eq!(room.broadcast("hello").await.unwrap_err().code(), "room-paused", "a crash changes nothing");
+    assert_eq!(room.post(&Post::text("hello")).await.unwrap_err().code(), Code::RoomPaused, "a crash changes nothing");
     store.sql("PRAGMA max_page_count = 4294967294").await;
     until(|| room.info().state == RoomState::Open && other.info().state == RoomState::Open).await;
-    room.broadcast("after").await.unwrap();
+    room.post(&Post::text("after")).await.unwrap();
     let told = texts(&room).await.into_iter().map(|(_, text)| text).collect::<Vec<_>>();
     assert_eq!(told, ["before", "after"]);
     node.shutdown().await;
@@ -602,7 +620,7 @@ async fn dropped_node_keeps_its_profile_locked() {
     drop(node);
 
     let in_use = Node::start(config).await.unwrap_err();
-    assert_eq!(in_use.exit_code(), 3, "{in_use}");
+    assert_eq!(in_use.code(), Code::InUse, "{in_use}");
     let node = Node { inner: running.upgrade().unwrap() };
     node.shutdown().await;
 }
@@ -628,18 +646,18 @@ async fn parts_are_freed_after_the_shutdown() {
 #[tokio::test]
 async fn failed_erasure_is_reported_when_a_later_one_succeeds() {
     let (node, room) = start("alice").await;
-    room.broadcast("stays").await.unwrap();
+    room.post(&Post::text("stays")).await.unwrap();
     let store = node.inner.shared.store.clone();
     store.sql("CREATE TEMP TRIGGER stuck BEFORE DELETE ON message BEGIN SELECT RAISE(ABORT, 'stuck'); END").await;
     node.inner.account.note(AccountInput::Erase(room.name().clone(), None)).await.unwrap();
 
-    let mut events = node.events();
+    let mut events = node.subscribe();
     let was_stored = node.forget_room(&"other".parse().unwrap()).await.unwrap();
     assert!(!was_stored);
     node.shutdown().await;
     loop {
         let event = events.next().await.expect("a warning");
-        if matches!(event, Event::Warning { message, .. } if message.contains("`forget` in general")) {
+        if matches!(event, Update::Warning { message, .. } if message.contains("`forget` in general")) {
             break;
         }
     }

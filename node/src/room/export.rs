@@ -75,12 +75,12 @@ impl Room {
     /// ```
     /// # #[tokio::main]
     /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// use distchat_node::{Config, MAX_CARRY_PAGE, Node, bundle::Writer};
+    /// use distchat_node::{Config, MAX_CARRY_PAGE, Node, Post, bundle::Writer};
     ///
     /// # let config = Config { memory: true, offline: true, ..Config::default() };
     /// let node = Node::start(config).await?;
     /// let room = node.open_room(&"general".parse()?).await?;
-    /// room.broadcast("carry me").await?;
+    /// room.post(&Post::text("carry me")).await?;
     ///
     /// let mut bundle = Writer::new(Vec::new(), room.full_name().clone());
     /// let mut before = None;
@@ -100,7 +100,7 @@ impl Room {
     /// ```
     ///
     /// # Errors
-    /// As for [`Room::messages`], and if the room forgets.
+    /// As for [`Room::lines`], and if the room forgets.
     pub async fn export(&self, before: Option<Key>, max_bytes: usize) -> Result<ExportPage, RoomError> {
         if self.lifetime().is_some() {
             return Err(ExportError::RoomForgets { room: self.name().clone() }.into());

@@ -184,7 +184,7 @@ impl Room {
     /// Returns which other authors have confirmed that they have a message on disk.
     ///
     /// This call makes the node ask its peers for receipts during the next seconds. For messages written here since the
-    /// node started, [`crate::Event::Receipt`] reports the answers.
+    /// node started, [`crate::Update::Receipt`] reports the answers.
     ///
     /// # Errors
     /// If the room has no such message, has failed or was left.
@@ -218,7 +218,7 @@ impl Room {
     /// ```
     /// # #[tokio::main]
     /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// use distchat_node::{Config, Node};
+    /// use distchat_node::{Config, Node, Post};
     ///
     /// # let config = |profile: &str| Config {
     /// #     profile: profile.into(),
@@ -233,7 +233,7 @@ impl Room {
     /// bob.open_room(room.name()).await?;
     /// alice.connect(bob.listeners().remove(0)).await?;
     ///
-    /// let message = room.broadcast("keep this").await?;
+    /// let message = room.post(&Post::text("keep this")).await?;
     /// let receipt = room.on_disks(message.key, 1).await?;
     /// assert_eq!(receipt.on, [bob.author()]); // from here on the own disk may burn
     /// # alice.shutdown().await;
@@ -277,17 +277,17 @@ impl Room {
     /// ```
     /// # #[tokio::main]
     /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// # use distchat_node::{Config, Node};
+    /// # use distchat_node::{Config, Node, Post};
     /// use distchat_node::RoomError;
     ///
     /// # let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await?;
     /// # let room = node.open_room(&"general".parse()?).await?;
-    /// while room.broadcast("hello").await.is_ok() {
+    /// while room.post(&Post::text("hello")).await.is_ok() {
     ///     room.crash().await?; // more than five times in a minute
     /// }
-    /// assert_eq!(room.broadcast("hello").await, Err(RoomError::Failed(room.name().clone())));
+    /// assert_eq!(room.post(&Post::text("hello")).await, Err(RoomError::Failed(room.name().clone())));
     /// room.restart().await?;
-    /// room.broadcast("here again").await?;
+    /// room.post(&Post::text("here again")).await?;
     /// # node.shutdown().await;
     /// # Ok(())
     /// # }

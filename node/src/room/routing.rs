@@ -19,11 +19,7 @@ use tokio::{task::unconstrained, time::Instant};
 
 use super::{PostOrigin, Room, RoomPart, Slot, periods::Series};
 use crate::{
-    model::{
-        error::{PostError, RoomError},
-        kinds::KindRole,
-        post::PostToken,
-    },
+    model::{error::RoomError, kinds::KindRole, post::PostToken},
     util::{sorted_map::SortedMap, time::now_ms},
 };
 
@@ -150,7 +146,7 @@ impl Room {
         let part = span.part_of(target).await?;
         match part {
             Some(RoomPart { earlier: Some(earlier), .. }) if role.is_revision() => {
-                Err(PostError::TargetInEarlierRoom { room: earlier.name.clone() }.into())
+                Err(RoomError::TargetInEarlierRoom { room: earlier.name.clone() })
             }
             // A hide goes to the successor itself, or to its anchor: in a period, it could expire before its line.
             Some(RoomPart { earlier: Some(_), .. }) if matches!(role, KindRole::Hide) => Ok(self.clone()),
@@ -230,5 +226,5 @@ fn judge_clock(slot: &Slot, lifetime: Lifetime) -> ClockVerdict {
 }
 
 fn expired() -> RoomError {
-    PostError::TargetGone.into()
+    RoomError::TargetGone
 }

@@ -17,7 +17,7 @@ use super::{
 };
 use crate::{
     account::{Account, plan::AccessPlan},
-    model::{error::RoomError, event::Event, state::StoredState, update::EventHub},
+    model::{error::RoomError, state::StoredState, update::EventHub, update::Update},
     net::{Network, Pins},
     store::{PeriodStores, Store},
     util::{
@@ -111,7 +111,7 @@ impl RoomContext {
             };
             let message =
                 format!("{cause}, they can read what you send now, and you must send it again in the new room");
-            self.events.emit(Event::Warning { code: "devices-away".into(), message });
+            self.events.emit(Update::Warning { code: "devices-away".into(), message });
         }
     }
 

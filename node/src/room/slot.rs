@@ -27,6 +27,7 @@ use super::{
     periods::Series,
     sleep::{Asleep, SleepState, Wakes},
 };
+use crate::model::update::Update;
 use crate::{
     model::{
         error::RoomError,
@@ -408,17 +409,12 @@ impl Slot {
     }
 
     /// The event that reports the room's current state to users.
-    pub(crate) fn event(&self) -> event::Event {
+    pub(crate) fn event(&self) -> Update {
         let info = match self.anchor() {
             Some(anchor) => anchor.info(),
             None => self.info(),
         };
-        event::Event::Room {
-            room: info.name,
-            messages: info.messages,
-            fingerprint: info.fingerprint,
-            state: info.state,
-        }
+        Update::Room { room: info.name, messages: info.messages, fingerprint: info.fingerprint, state: info.state }
     }
 
     /// Wakes those who wait for a receipt.

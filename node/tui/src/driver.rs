@@ -310,7 +310,6 @@ impl Chat {
     }
 
     fn refresh_node_facts(&mut self) {
-        self.app.node.capabilities = self.node.capabilities();
         self.app.node.is_offline = self.node.is_offline();
         self.app.node.is_tracing = self.node.is_tracing();
     }
@@ -555,6 +554,6 @@ fn effect_result(finished: Finished) -> Option<EffectResult> {
         Finished::Mentions(notices) if notices.is_empty() => None,
         Finished::Mentions(notices) => Some(EffectResult::MissedMentions(notices)),
         Finished::Transfer(reports) => Some(EffectResult::Transfer(reports)),
-        Finished::Command { from, outcome } => Some(EffectResult::Ran { from, outcome }),
+        Finished::Command { from, outcome } => Some(EffectResult::Ran { from, outcome: *outcome }),
     }
 }

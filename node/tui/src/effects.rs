@@ -50,7 +50,7 @@ pub(super) async fn answer(node: Client, current: Option<RoomName>, request: IoR
         }
         IoRequest::Typing { room, typing } => {
             let as_guest = None;
-            // The room may be closed, or the node of an older release. That is not worth a notice at every key.
+            // The room may be closed. That is not worth a notice at every key.
             if let Err(problem) = node.set_typing(room, as_guest, typing).await {
                 tracing::debug!(%problem, "others do not learn that the user is typing");
             }

@@ -38,8 +38,7 @@ use distchat_client::base::memory::Memory;
 use distchat_client::base::system::signals::Signals;
 use distchat_client::execute::session;
 use distchat_client::features::notify::desktop::Notify;
-use distchat_client::rpc::Client;
-use distchat_client::rpc::exit::Failure;
+use distchat_client::rpc::{Client, Problem};
 use tokio::sync::mpsc;
 
 use self::app::App;
@@ -70,9 +69,9 @@ pub async fn run(
     mut options: TuiOptions,
     signals: Signals,
     logs: Option<mpsc::Receiver<String>>,
-) -> Result<(), Failure> {
+) -> Result<(), Problem> {
     let failed =
-        |error| Failure::unexpected(format!("the terminal cannot be used: {error}; for plain lines, add `| cat`"));
+        |error| Problem::unexpected(format!("the terminal cannot be used: {error}; for plain lines, add `| cat`"));
     let wants_no_colour = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
     if wants_no_colour {
         options.theme = ThemeChoice::None;

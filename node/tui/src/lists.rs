@@ -9,7 +9,6 @@ use distchat_client::features::files::report::FileReport;
 use distchat_client::features::search::{self, Results};
 use distchat_client::features::team::report;
 use distchat_client::model::question::addressee;
-use distchat_client::model::view::inbox::cards;
 use distchat_client::rpc::{Client, MEMBERS, Problem};
 use distchat_node::{
     AuthorId, Contact, InboxCards, Invitation, Line, Page, PrivateTeamRoom, RoomError, RoomName, Standing, Team,
@@ -92,13 +91,13 @@ pub(super) async fn fetch(
             let known = addressee::people(node, current).await.into_values().flatten();
             ListContent::People(known.filter(|(author, _)| !left_out.contains(author)).collect())
         }
-        ListSource::Rooms if node.capabilities().teams => {
+        ListSource::Rooms => {
             let teams = node.teams().await?;
             let private_rooms = teams.iter().flat_map(|team| &team.private_rooms).filter(|private| !private.is_left);
             let rooms = teams.iter().flat_map(|team| &team.rooms).chain(private_rooms.map(|private| &private.room));
             ListContent::TeamRooms(rooms.map(|room| (room.clone(), node.room_info(room).is_some())).collect())
         }
-        ListSource::Inbox | ListSource::Rooms | ListSource::People | ListSource::Person(_) => ListContent::Unfetched,
+        ListSource::Inbox | ListSource::People | ListSource::Person(_) => ListContent::Unfetched,
     })
 }
 
@@ -117,7 +116,7 @@ pub(crate) struct InboxContent {
 }
 
 pub(super) async fn fetch_inbox(node: &Client, wanted: usize, mentions_only: bool) -> Result<InboxContent, Problem> {
-    let messages = cards(node, wanted, mentions_only).await?;
+    let messages = node.inbox_cards(wanted, mentions_only).await?;
     let no_items = 0;
     let mut unanswered = inbox::list(node, no_items).await?;
     // An invitation stands for its sender's request.

@@ -252,14 +252,11 @@ impl RoomView {
         if Some(first) <= self.read {
             return;
         }
-        if self.transcript.is_following() {
-            self.catch_up.take_view();
-        }
         if self.is_done_with_divider() {
             self.unread_divider = None;
         }
         self.put_divider_above(first);
-        self.catch_up.note_missed(first, now);
+        self.catch_up.note_missed(first, self.transcript.is_following(), now);
     }
 
     /// Keeps the view at the first unread line during a catch-up. Call it before each frame.

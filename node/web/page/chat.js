@@ -38,6 +38,7 @@ import { COPIES_STAY, indexTitles, roomLabel, typedWords } from "./words.js";
 
 /** @import { About, Button, Input, Line, Member, Output, Push, State } from "./types.js" */
 /** @import { Reader } from "./transcript/line.js" */
+/** @typedef {Output & {notices: string[]}} WordedOutput An output with its notices in words. */
 
 const TICK_MS = 400;
 /** If more lines arrive at once, a screen reader announces none. */
@@ -150,7 +151,7 @@ export class Chat {
 
   /** Whether the node says what concerns the user. */
   get hasInbox() {
-    return !this.state.guest && !this.state.old_node;
+    return !this.state.guest;
   }
 
   /** The transcript's lines on the screen. */
@@ -164,7 +165,8 @@ export class Chat {
 
   /** The lines that the user is looking at, also in a thread. */
   get seen() {
-    return [...(isWatched() ? this.visible : []), ...(isPanelRead() ? linesInPanel() : [])];
+    const isRoomRead = isWatched() && !this.#transcript?.isPassing;
+    return [...(isRoomRead ? this.visible : []), ...(isPanelRead() ? linesInPanel() : [])];
   }
 
   /**
@@ -317,7 +319,7 @@ export class Chat {
     return notice_parts.map(plainWords);
   }
 
-  /** @type {(room: string, title: string, output: Output) => void} */
+  /** @type {(room: string, title: string, output: WordedOutput) => void} */
   #showOutput(room, title, { posted, entered, left, data, hits, notices, form }) {
     if (entered) this.open(entered);
     else if (left && room === this.room) this.open(siblingRoom(room, this.rooms) ?? "");
@@ -397,7 +399,6 @@ export class Chat {
   /** @param {State} state */
   #receiveState(state) {
     const before = this.#info(this.room);
-    const isOtherNode = this.state.old_node !== state.old_node;
     const hasOtherRooms = this.state.rooms.length !== state.rooms.length;
     this.state = state;
     this.#showRoomNames();
@@ -406,8 +407,8 @@ export class Chat {
     if (info && !before) this.#subscribe();
     // What is highlighted depends on the user's name.
     const isRenamed = info && info.nick !== before?.nick;
-    if (isOtherNode || isRenamed) this.#transcript?.reload();
-    if (isOtherNode || hasOtherRooms) void this.inbox.reload();
+    if (isRenamed) this.#transcript?.reload();
+    if (hasOtherRooms) void this.inbox.reload();
     this.#showState();
   }
 
@@ -514,9 +515,6 @@ export class Chat {
       },
       get firstName() {
         return chat.#firstName(room);
-      },
-      get hasThreads() {
-        return !chat.state.old_node;
       },
       openThread: async (line) => {
         const { key } = this.#guestReplies?.unreadIn(line.key)[0] ?? line;

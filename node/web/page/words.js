@@ -1,7 +1,6 @@
 // Wording that several parts of the page share.
 
-export const COPIES_STAY =
-  "A copy stays on each member’s computer, and old versions of DistributedChat still show it, so change any password in it.";
+export const COPIES_STAY = "A copy stays on each member’s computer, so change any password in it.";
 
 /** The choices for disappearing messages. */
 export const LIFETIMES = {

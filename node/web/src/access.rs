@@ -12,7 +12,7 @@ use axum::response::{IntoResponse, Response};
 use distchat_client::base::http::listener::Local;
 use distchat_client::base::system::open_files;
 use distchat_client::rpc::{Problem, Room};
-use distchat_node::{AuthorId, GuestId, RoomName};
+use distchat_node::{AuthorId, Code, GuestId, RoomName};
 use sha2::{Digest, Sha256};
 use tokio_util::sync::CancellationToken;
 
@@ -171,7 +171,7 @@ impl User {
 }
 
 pub(super) fn forbidden() -> Problem {
-    Problem::new("forbidden", "guests cannot do that")
+    Problem::new(Code::Forbidden, "guests cannot do that")
 }
 
 impl FromRequestParts<Site> for User {
@@ -196,7 +196,7 @@ impl FromRequestParts<Site> for User {
             Audience::Owner => web.phones.with_cookie(&web.saved, secret).map(Self::Phone),
             Audience::Guests => web.guests()?.with_cookie(secret).map(Self::Guest),
         });
-        user.ok_or_else(|| Problem::new("unauthorized", "this browser is not signed in: reload the page"))
+        user.ok_or_else(|| Problem::new(Code::Unauthorized, "this browser is not signed in: reload the page"))
     }
 }
 
@@ -221,7 +221,7 @@ pub(super) async fn guard(
     } else {
         let why = "this page answers only under the address that the program prints; \
                    a proxy needs --public-url or --guest-public-url, and the port that belongs to it";
-        Problem::new("forbidden", why).into_response()
+        Problem::new(Code::Forbidden, why).into_response()
     };
 
     if ingress == Some(Ingress::Proxy)
@@ -247,7 +247,8 @@ pub(super) async fn guard_loopback(
     with_headers(if is_own {
         next.run(request).await
     } else {
-        Problem::new("forbidden", "this page answers only under the address that the program prints").into_response()
+        Problem::new(Code::Forbidden, "this page answers only under the address that the program prints")
+            .into_response()
     })
 }
 

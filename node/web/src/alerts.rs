@@ -10,11 +10,11 @@ use distchat_client::rpc::{Client, Problem, operations};
 use distchat_node::{AuthorId, Key, Page, RoomName};
 use serde::Serialize;
 
+use super::Web;
 use super::access::User;
 use super::calls::Caller;
 use super::lines::escaped;
 use super::submit::Button;
-use super::{Web, compat};
 
 /// How many lines that are dated in the future are counted.
 const MAX_FUTURE_LINES: usize = 200;
@@ -23,13 +23,9 @@ const MAX_FUTURE_LINES: usize = 200;
 pub(super) struct Alert {
     room: Option<RoomName>,
     title: &'static str,
-    summary: String,
     summary_parts: Notice,
-    text: Vec<String>,
     text_parts: Vec<Notice>,
     choices: Vec<Choice>,
-    /// For a page of release 0.6: each label with the line that a user would type for it.
-    answers: Vec<(String, String)>,
     /// Whether its dialog opens by itself.
     is_new: bool,
 }
@@ -44,17 +40,12 @@ struct Choice {
 impl Alert {
     /// Returns an alert about the whole profile, with nothing to decide.
     fn new(title: &'static str, summary: &str, text: &str) -> Self {
-        let summary = escaped(summary);
-        let text: Vec<String> = text.lines().map(escaped).collect();
         Self {
             room: None,
             title,
-            summary_parts: Notice::read(&summary),
-            summary,
-            text_parts: text.iter().map(|line| Notice::read(line)).collect(),
-            text,
+            summary_parts: Notice::read(&escaped(summary)),
+            text_parts: text.lines().map(|line| Notice::read(&escaped(line))).collect(),
             choices: Vec::new(),
-            answers: Vec::new(),
             is_new: false,
         }
     }
@@ -63,7 +54,6 @@ impl Alert {
 impl From<alert::Alert> for Alert {
     fn from(alert: alert::Alert) -> Self {
         let mut choices = Vec::new();
-        let mut answers = Vec::new();
         for answer in alert.answers {
             let label = escaped(&answer.full_label());
             let label_parts = Notice::read(&escaped(&answer.label));
@@ -71,11 +61,10 @@ impl From<alert::Alert> for Alert {
                 tracing::error!(alert.title, "the page has no button for an answer to this alert");
                 continue;
             };
-            answers.extend(compat::line_of_answer(&button).map(|line| (label.clone(), line)));
             choices.push(Choice { label, label_parts, button });
         }
         let told = Self::new(alert.title, &alert.summary, &alert.text);
-        Self { room: alert.room, choices, answers, is_new: alert.is_new, ..told }
+        Self { room: alert.room, choices, is_new: alert.is_new, ..told }
     }
 }
 
@@ -87,7 +76,6 @@ pub(super) struct Waiting {
     /// The private room of an invitation.
     label: Option<String>,
     /// Who has moved on, if that room is a successor.
-    moved: Option<String>,
     moved_parts: Option<Notice>,
     /// Selects an invitation to accept or decline.
     id: Option<String>,
@@ -123,7 +111,7 @@ operations! {
 
 pub(super) async fn waiting(node: &Client) -> Result<Vec<Waiting>, Problem> {
     let mut waiting = Vec::new();
-    let moves = node.moves().await.unwrap_or_default();
+    let moves = node.moves().await?;
     for invitation in node.invitations().await? {
         let moved = moves.iter().find(|moved| moved.invitation == Some(invitation.key));
         let moved = moved.map(|moved| escaped(&moved_on(moved)));
@@ -132,7 +120,6 @@ pub(super) async fn waiting(node: &Client) -> Result<Vec<Waiting>, Problem> {
             author: invitation.from.author,
             label: Some(escaped(destination(&invitation))),
             moved_parts: moved.as_deref().map(Notice::read),
-            moved,
             id: Some(invitation.key.id.to_string()),
             namesake: None,
             relay: invitation.relay.as_deref().map(escaped),
@@ -146,7 +133,6 @@ pub(super) async fn waiting(node: &Client) -> Result<Vec<Waiting>, Problem> {
             room: contact.room,
             author: contact.author,
             label: None,
-            moved: None,
             moved_parts: None,
             id: None,
             namesake,

@@ -3,16 +3,14 @@
 use std::sync::Arc;
 
 use distchat_client::rpc::{self, Operation, PageAccess, Problem, verb_of};
-use distchat_node::RoomName;
+use distchat_node::{Code, RoomName};
 use serde::Deserialize;
 use serde_json::Value;
 use tokio::sync::mpsc;
 
 use super::access::{User, forbidden};
 use super::lines::HexKey;
-use super::{
-    Web, alerts, compat, completion, guests, lines, network, presence, remote, screen, sidebar, submit, welcome,
-};
+use super::{Web, alerts, completion, guests, lines, network, presence, remote, screen, sidebar, submit, welcome};
 
 pub(super) const TABLES: &[&[Operation<Caller>]] = &[
     lines::OPERATIONS,
@@ -37,7 +35,6 @@ pub(super) const TABLES: &[&[Operation<Caller>]] = &[
     super::desktop::OPERATIONS,
     super::desktop::BACKUP,
     super::desktop::LINKING,
-    compat::OPERATIONS,
 ];
 
 /// The fields in which the page sends a [`HexKey`].
@@ -79,7 +76,7 @@ impl Caller {
     fn authorize(&self, access: PageAccess, request: &Value) -> Result<(), Problem> {
         let room = request.get("room").and_then(|room| RoomName::deserialize(room).ok());
         match (access, self.user.guest()) {
-            (PageAccess::Nobody, _) => Err(Problem::new("forbidden", "the page cannot do that")),
+            (PageAccess::Nobody, _) => Err(Problem::new(Code::Forbidden, "the page cannot do that")),
             (_, None) => Ok(()),
             (PageAccess::Guests, Some(guest)) if room.as_ref() == Some(&guest.identity.room) => Ok(()),
             (_, Some(_)) => Err(forbidden()),

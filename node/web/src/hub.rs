@@ -13,7 +13,7 @@ use distchat_client::features::team::rooms::TeamRooms;
 use distchat_client::model::report::{self, Report};
 use distchat_client::rpc::{Events, Notification};
 use distchat_node::{
-    AuthorId, Change, Event, Fingerprint, Key, PeerId, ProfileState, RoomName, RoomState, StateChange, Update,
+    AuthorId, Change, Fingerprint, Key, PeerId, ProfileState, RoomName, RoomState, StateChange, Update,
 };
 use futures::FutureExt;
 use serde::Serialize;
@@ -82,12 +82,10 @@ pub(super) enum Push {
         room: RoomName,
     },
     Notice {
-        text: String,
         text_parts: Notice,
     },
     /// Unlike a notice, this is no warning.
     News {
-        text: String,
         text_parts: Notice,
     },
     /// The invitations or contact requests have changed.
@@ -103,21 +101,14 @@ pub(super) enum Push {
         author: AuthorId,
         text: String,
     },
-    /// A team has changed. `news` says what somebody else has done.
+    /// A team has changed. `news_parts` says what somebody else has done.
     Teams {
-        news: Option<String>,
         news_parts: Option<Notice>,
     },
     /// Who is typing in a room. This is repeated while anybody is.
     Typing {
         room: RoomName,
         authors: Vec<AuthorId>,
-    },
-    /// An author has a new name from this line on. Only a page of the 0.5 preview needs this.
-    Named {
-        room: RoomName,
-        author: AuthorId,
-        from: HexKey,
     },
 }
 
@@ -179,7 +170,7 @@ impl Hub {
     /// For a notice that may call a private room by its title.
     fn notice_with_titles(&self, text: &str, teams: &TeamRooms) {
         let text = escaped(text);
-        self.push(Audience::Owner, &Push::Notice { text_parts: teams.read_notice(&text), text });
+        self.push(Audience::Owner, &Push::Notice { text_parts: teams.read_notice(&text) });
     }
 }
 
@@ -246,16 +237,13 @@ impl UpdateBatch {
         match update {
             Update::State(StateChange::Muted { room, .. }) => {
                 web.hub.push(Audience::Owner, &Push::Reload { room: Some(room.clone()) });
-                // The node follows a mute with a reload of its own, unless it is of an older release.
-                if web.node.capabilities().mutes {
-                    self.muting.insert(room);
-                }
+                self.muting.insert(room);
             }
             Update::State(StateChange::Lifetime { .. } | StateChange::Forgotten(_)) => load_profile_state(web).await,
             Update::Team { team, event } => {
                 let event = event.filter(|event| event.by.author != web.node.author());
                 let news = event.map(|event| escaped(&team_news(&team, *event, web.node.author())));
-                web.hub.push(Audience::Owner, &Push::Teams { news_parts: news.as_deref().map(Notice::read), news });
+                web.hub.push(Audience::Owner, &Push::Teams { news_parts: news.as_deref().map(Notice::read) });
             }
             Update::Presence { room, typing } => {
                 for audience in audiences(web, &room) {
@@ -276,14 +264,8 @@ impl UpdateBatch {
                 web.hub.push(Audience::Owner, &Push::Inbox);
                 self.add(room, Change::Reload);
             }
-            Update::Event(Event::Named { room, author, from, .. }) => {
-                let named = Push::Named { room: room.clone(), author, from: HexKey(from) };
-                for audience in audiences(web, &room) {
-                    web.hub.push(audience, &named);
-                }
-            }
-            Update::Event(Event::Lagged { .. }) => self.reload_everything(web),
-            Update::Event(Event::Room { room, state: RoomState::Left, .. }) => {
+            Update::Lagged { .. } => self.reload_everything(web),
+            Update::Room { room, state: RoomState::Left, .. } => {
                 if has_guests(web, &room) {
                     web.hosting.end().await;
                     web.hub.notice(&format!("guests can no longer enter {room}, because you have left it"));
@@ -385,16 +367,16 @@ fn handle_for_owner(hub: &Hub, update: Update) {
     }
     match Report::of(update) {
         Some(Report::Private(_) | Report::Home(_)) => hub.push(Audience::Owner, &Push::Inbox),
-        Some(Report::Event(Event::Synced { room, peer_id, fingerprint, .. })) => {
+        Some(Report::Event(Update::Synced { room, peer_id, fingerprint, .. })) => {
             lock(&hub.synced).insert((peer_id, room), fingerprint);
         }
-        Some(Report::Event(Event::Peer { peer_id, connected: false, .. })) => {
+        Some(Report::Event(Update::Peer { peer_id, connected: false, .. })) => {
             lock(&hub.synced).retain(|(peer, _), _| *peer != peer_id);
         }
-        Some(Report::Event(Event::Warning { message, .. })) => hub.notice(&message),
-        Some(Report::Notice(text)) => hub.push(Audience::Owner, &Push::News { text_parts: Notice::read(&text), text }),
-        Some(Report::Event(Event::ClockOff { offset_ms })) => hub.notice(&report::clock_off(offset_ms)),
-        Some(Report::Event(Event::Forked { room, author })) => hub.notice(&report::forked(&room, &author.short())),
+        Some(Report::Event(Update::Warning { message, .. })) => hub.notice(&message),
+        Some(Report::Notice(text)) => hub.push(Audience::Owner, &Push::News { text_parts: Notice::read(&text) }),
+        Some(Report::Event(Update::ClockOff { offset_ms })) => hub.notice(&report::clock_off(offset_ms)),
+        Some(Report::Event(Update::Forked { room, author })) => hub.notice(&report::forked(&room, &author.short())),
         _ => {}
     }
 }

@@ -14,7 +14,6 @@ mod access;
 mod alerts;
 mod assets;
 mod calls;
-mod compat;
 mod completion;
 mod desktop;
 mod files;
@@ -48,7 +47,7 @@ use distchat_client::features::files::blocking;
 use distchat_client::features::nearby::Solitude;
 use distchat_client::features::service::Service;
 use distchat_client::rpc::{Client, Events, Problem, Room};
-use distchat_node::RoomName;
+use distchat_node::{Code, RoomName};
 use tokio_util::sync::DropGuard;
 
 use self::access::Audience;
@@ -196,7 +195,7 @@ impl Server {
         let serving = self.owner.serve(routes::router(self.web.clone(), Audience::Owner), access::max_connections());
         tokio::select! {
             () = serving => Ok(()),
-            () = Box::pin(hub::run(&self.web, events)) => Err(Problem::new("closed", "the node has stopped")),
+            () = Box::pin(hub::run(&self.web, events)) => Err(Problem::new(Code::Closed, "the node has stopped")),
         }
     }
 }

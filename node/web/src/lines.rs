@@ -10,7 +10,7 @@ use distchat_client::features::search::{Results, matches, page as search_page};
 use distchat_client::features::team;
 use distchat_client::rpc::{Problem, operations};
 use distchat_node::{
-    AuthorId, Concern, Delivery, FileError, FileState, FileStatus, Key, Mention, Page, Reactions, RoomName,
+    AuthorId, Code, Concern, Delivery, FileError, FileState, FileStatus, Key, Mention, Page, Reactions, RoomName,
 };
 use serde::{Deserialize, Serialize};
 
@@ -299,7 +299,7 @@ pub(super) struct Found {
 
 impl Found {
     pub(super) fn new(words: &str, Results { found, more }: Results) -> Self {
-        let hits = found.hits.into_iter().map(|hit| Hit::new(&hit.room, &hit.message.into()).with_matches(words));
+        let hits = found.hits.into_iter().map(|hit| Hit::new(&hit.room, &hit.message).with_matches(words));
         Self { hits: hits.collect(), indexing: found.indexing.is_some(), more, elsewhere: None }
     }
 }
@@ -387,7 +387,7 @@ operations! {
         let mut files = room.files_among(vec![key]).await?;
         let size = files.pop().ok_or(FileError::Unknown)?.file.size;
         if self.user.guest().is_some() && size > MAX_UPLOAD {
-            return Err(Problem::new("file-too-large", "this file is too large for guests to get: ask the host to get it first"));
+            return Err(Problem::new(Code::FileTooLarge, "this file is too large for guests to get: ask the host to get it first"));
         }
         room.fetch_file(key).await
     }

@@ -10,6 +10,7 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::access;
+use distchat_node::Code;
 
 /// The text of an answer. A *family* is Prometheus's term for the samples of one metric.
 #[derive(Default)]
@@ -45,7 +46,7 @@ pub struct Exporter(Listener);
 
 impl Exporter {
     pub fn bind(address: SocketAddr) -> Result<Self, Problem> {
-        let failed = |error| Problem::new("listen", format!("cannot serve metrics on {address}: {error}"));
+        let failed = |error| Problem::new(Code::Listen, format!("cannot serve metrics on {address}: {error}"));
         Listener::bind(address).map(Self).map_err(failed)
     }
 

@@ -47,7 +47,7 @@ pub(super) async fn run_page(
 
 async fn report(web: &Web, guest: &Guest) {
     let reported = web.node.set_guest_online(guest.identity.room.clone(), guest.identity.id, guest.is_online());
-    // The room may be closed, or the node of an older release. The guest can chat all the same.
+    // The room may be closed. The guest can chat all the same.
     if let Err(problem) = reported.await {
         tracing::debug!(%problem, "other front ends do not learn whether a guest is online");
     }

@@ -14,6 +14,7 @@ use super::access::{self, Audience, Ingress, Site, User};
 use super::desktop::tickets;
 use super::guests::entrance;
 use super::{Web, assets, files, network, socket};
+use distchat_node::Code;
 
 pub(super) fn router(web: Arc<Web>, audience: Audience) -> Router {
     let audience_routes = match audience {
@@ -67,7 +68,7 @@ async fn login(
         return Ok(site.logged_in(&owner_token));
     }
     Err(Problem::new(
-        "unauthorized",
+        Code::Unauthorized,
         "this link is no longer valid: click the DistributedChat icon, or run `distchat open`",
     ))
 }
@@ -85,5 +86,5 @@ async fn join(State(site): State<Site>, Query(Join { code, name }): Query<Join>)
         let cookie = Box::pin(guests.join(&site.web, &code, &name)).await?;
         Ok(site.logged_in(&cookie))
     });
-    joining.await.map_err(|error| Problem::new("crashed", error.to_string()))?
+    joining.await.map_err(|error| Problem::new(Code::Crashed, error.to_string()))?
 }

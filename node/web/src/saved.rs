@@ -10,7 +10,7 @@ use distchat_client::base::system::owner_only;
 use distchat_client::features::files::blocking;
 use distchat_client::rpc::Problem;
 use distchat_node::durable;
-use distchat_node::{AuthorId, GuestId, RoomName};
+use distchat_node::{AuthorId, Code, GuestId, RoomName};
 use serde::{Deserialize, Serialize};
 
 use super::{lock, owner_url};
@@ -32,6 +32,9 @@ pub(super) struct SavedGuest {
 pub(super) struct Content {
     /// The owner's token.
     pub(super) token: Credential,
+    /// Gives the keys under which browsers store some texts. No browser gets it.
+    #[serde(default = "Credential::random")]
+    pub(super) storage_secret: Credential,
     /// The secret of the owner's devices that come through a proxy.
     pub(super) phone_token: Option<Credential>,
     /// What guests need to join `code_room`.
@@ -51,6 +54,7 @@ impl Content {
     fn new() -> Self {
         Self {
             token: Credential::random(),
+            storage_secret: Credential::random(),
             phone_token: None,
             code: Credential::random(),
             code_room: None,
@@ -129,7 +133,7 @@ fn open(path: &Path) -> Result<(File, Option<Content>), Problem> {
                 _ => String::new(),
             };
             let why = format!("another `distchat web` serves this profile{at}");
-            Err(Problem::new("web-in-use", format!("{why} (end it to start with other options)")))
+            Err(Problem::new(Code::WebInUse, format!("{why} (end it to start with other options)")))
         }
     }
 }
@@ -150,6 +154,6 @@ fn write(path: &Path, content: &Content) -> std::io::Result<()> {
 fn unusable(path: &Path) -> impl FnOnce(std::io::Error) -> Problem + '_ {
     move |error| {
         let remedy = "if it is damaged, delete it: you get a new token, and guests join anew";
-        Problem::new("web-state", format!("{} cannot be used ({error}); {remedy}", path.display()))
+        Problem::new(Code::WebState, format!("{} cannot be used ({error}); {remedy}", path.display()))
     }
 }

@@ -62,7 +62,7 @@ pub(super) struct Screen {
     about: Option<Watched<About>>,
     /// The rooms that the page wants counted, until its first `show` makes `owner`.
     early_rooms: BTreeSet<RoomName>,
-    /// Made at the owner's first `show`. It stays `None` for a guest, and for a page of release 0.6, which never calls `show`.
+    /// Made at the owner's first `show`. It stays `None` for a guest.
     owner: Option<OwnerParts>,
 }
 
@@ -225,7 +225,7 @@ impl OwnerParts {
                 },
                 alerts = self.page_alerts.changed() => self.banners.of_page = Some(alerts),
                 _ = self.waiting.changed() => return Push::Inbox,
-                _ = self.teams.changed() => return Push::Teams { news: None, news_parts: None },
+                _ = self.teams.changed() => return Push::Teams { news_parts: None },
                 Some(first) = event => {
                     self.follow_all(&first);
                     continue;

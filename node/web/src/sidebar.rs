@@ -4,7 +4,6 @@ use distchat_client::base::markup::{self, SpanStyle};
 use distchat_client::execute::profile;
 use distchat_client::features::hall;
 use distchat_client::model::reading;
-use distchat_client::model::view::inbox::count_unread;
 use distchat_client::rpc::{Client, Problem, operations};
 use distchat_node::{AuthorId, Key, NotifyLevel, RoomName, Standing, StateChange, Trust};
 use serde::Serialize;
@@ -96,7 +95,7 @@ operations! {
         if let Some(up_to) = up_to {
             node.change_state(StateChange::Read { room: room.clone(), up_to }).await?;
         }
-        let unread = count_unread(node, room.clone()).await?;
+        let unread = node.folded_unread(room.clone()).await?;
         let state = node.profile_state().await?;
         self.tell_screen(screen::ScreenRequest::Count(room.clone())).await;
         let read = state.read(&room);
@@ -145,10 +144,6 @@ fn links_in(text: &str) -> Vec<String> {
 
 async fn names_of(node: &Client, authors: Vec<AuthorId>) -> Result<Vec<(AuthorId, String)>, Problem> {
     let mut names = Vec::new();
-    // Acquaintances came with teams.
-    if !node.capabilities().teams {
-        return Ok(names);
-    }
     for known in node.acquaintances(authors).await? {
         if let Some(nick) = &known.person.nick {
             names.push((known.person.author, escaped(nick)));

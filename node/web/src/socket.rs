@@ -8,7 +8,7 @@ use axum::extract::ws::{Message, Utf8Bytes, WebSocket, WebSocketUpgrade};
 use axum::response::Response;
 use distchat_client::features::team::rooms::TeamRooms;
 use distchat_client::rpc::Problem;
-use distchat_node::{AuthorId, NotifyLevel, RoomInfo, RoomName, RoomRef, RoomState, SyncState};
+use distchat_node::{AuthorId, Code, NotifyLevel, RoomInfo, RoomName, RoomRef, RoomState, SyncState};
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use serde::Serialize;
@@ -52,8 +52,6 @@ pub(super) struct State {
     hosts: bool,
     /// Whether the owner has turned typing indicators off. A guest's browser has its own switch.
     typing_off: bool,
-    /// Whether the node has no inbox and no threads. The page then finds mentions itself.
-    old_node: bool,
     /// Whether the owner has named rooms for this run.
     names_rooms: bool,
     /// Encrypts the texts that the browser stores before it knows whether they have a secret.
@@ -229,7 +227,6 @@ fn state(web: &Web, user: &User) -> State {
         guest: is_guest,
         hosts,
         typing_off,
-        old_node: !web.node.capabilities().inbox,
         names_rooms: web.names_rooms,
         storage_key: storage_key(web, user),
         rooms,
@@ -238,8 +235,8 @@ fn state(web: &Web, user: &User) -> State {
 
 /// Derives a key that differs from user to user, and outlasts a restart.
 fn storage_key(web: &Web, user: &User) -> Vec<u8> {
-    let token = web.saved.read(|saved| saved.token.clone());
-    let material = format!("distchat browser storage {} {}", user.author(web), token.expose());
+    let secret = web.saved.read(|saved| saved.storage_secret.clone());
+    let material = format!("distchat browser storage {} {}", user.author(web), secret.expose());
     Sha256::digest(material).to_vec()
 }
 
@@ -271,7 +268,7 @@ async fn answer(caller: Caller, text: Utf8Bytes) -> String {
     let problem = match caller.perform(request).await {
         Ok(answer) => return format!(r#"{{"id":{id},"answer":{answer}}}"#),
         // The page keeps a message for the next start only if the error's code is `closed`.
-        Err(_) if caller.web.has_ended() => Problem::new("closed", "DistributedChat has quit"),
+        Err(_) if caller.web.has_ended() => Problem::new(Code::Closed, "DistributedChat has quit"),
         Err(problem) => problem,
     };
     // Only a name with a slash can be a private room's title.

@@ -2,9 +2,10 @@
 #![allow(missing_docs, clippy::unwrap_used, reason = "only tests use this")]
 
 use distchat_node::{
-    AuthorId, Fingerprint, FingerprintInfo, Form, Key, Line, Message, MessageId, PeerId, PeerInfo, RoomInfo, RoomName,
+    AuthorId, Body, Fingerprint, FingerprintInfo, Key, Line, MessageId, PeerId, PeerInfo, RoomInfo, RoomName,
     RoomState, SyncState, Timestamp,
 };
+use serde_json::json;
 
 /// Milliseconds since 1970 of the test's messages: 22:13:20 on 14 November 2023.
 pub const NOON: u64 = 1_700_000_000_000;
@@ -29,28 +30,30 @@ pub fn peer_id(n: u8) -> PeerId {
 }
 
 /// The `n`th message of author 7.
-pub fn message(n: u8, nick: &str, text: &str) -> Message {
-    let time = Timestamp::from_millis(NOON + u64::from(n));
-    let id = MessageId([n; 32]);
-    Message {
-        id,
-        key: Key { time, id },
-        author: author(7),
-        nick: nick.to_owned(),
-        nick_shared: false,
-        seq: n.into(),
-        time,
-        form: Form::Text,
-        text: text.to_owned(),
-        own: false,
-        late: false,
-        delay: None,
-        future: false,
-    }
+pub fn line(n: u8, nick: &str, text: &str) -> Line {
+    let key = Key { time: Timestamp::from_millis(NOON + u64::from(n)), id: MessageId([n; 32]) };
+    line_at(key, author(7), nick, n.into(), text)
 }
 
-pub fn line(n: u8, nick: &str, text: &str) -> Line {
-    message(n, nick, text).into()
+/// A `Line` is non-exhaustive, so only deserializing makes one outside of the library.
+pub fn line_at(key: Key, author: AuthorId, nick: &str, seq: u64, text: &str) -> Line {
+    let bot = text.strip_prefix("[bot] ").and_then(|rest| rest.split_once(": ")).map(|(name, _)| name);
+    let fields = json!({"key": key, "author": author, "nick": nick, "seq": seq, "body": {"text": text}, "bot": bot});
+    serde_json::from_value(fields).unwrap()
+}
+
+/// Returns a line after a change.
+pub fn with(mut line: Line, change: impl FnOnce(&mut Line)) -> Line {
+    change(&mut line);
+    line
+}
+
+pub fn as_action(line: Line) -> Line {
+    with(line, |line| line.body = Body::Action(line.body.text().to_owned()))
+}
+
+pub fn as_reply(to: Key, line: Line) -> Line {
+    with(line, |line| line.quote = serde_json::from_value(json!({"key": to, "line": null})).unwrap())
 }
 
 pub fn fingerprint_info(messages: u64, n: u8, missing: u64) -> FingerprintInfo {

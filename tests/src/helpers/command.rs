@@ -54,10 +54,6 @@ pub fn offline(chat: &Chat) -> Launch {
     chat.launch().clone().without_rooms().options(["--linger", "0", "--run-dir"]).options([run_dir])
 }
 
-pub fn has_command(launch: &Launch, command: &str) -> bool {
-    launch.clone().plain().options(["help"]).options(command.split(' ')).run(b"").code == Some(0)
-}
-
 pub fn string_of(value: &Value) -> String {
     value.as_str().unwrap().to_owned()
 }

@@ -2,7 +2,6 @@
 
 use std::{fs, os::unix::fs::PermissionsExt, process::Command, time::UNIX_EPOCH};
 
-pub use super::command::has_command;
 use crate::{Launch, Machine, binary::workspace};
 
 /// When the files of releases 0.5 to 0.8 were written, in seconds since 1970.
@@ -30,11 +29,6 @@ pub fn clock_after(days: i64) -> String {
 
 pub fn other(launch: Launch) -> Launch {
     launch.program(std::env::var_os("DISTCHAT_OTHER_BIN").expect("DISTCHAT_OTHER_BIN names a program"))
-}
-
-#[cfg(target_os = "linux")]
-pub fn is_release(launch: &Launch, version: &str) -> bool {
-    succeeds(launch.clone().plain(), &["--version"]) == format!("distchat {version}")
 }
 
 #[track_caller]

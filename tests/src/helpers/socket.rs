@@ -10,6 +10,9 @@ use serde_json::{Value, json};
 
 use crate::{Launch, PATIENCE};
 
+/// The `level` in the first line of this release.
+pub const LEVEL: u32 = 5;
+
 /// One end of a connection on a profile's socket. It speaks the protocol without any of our code.
 pub struct RawSocket(pub BufReader<UnixStream>);
 
@@ -24,12 +27,16 @@ impl RawSocket {
 
     /// Accepts a client, as a node without rooms.
     pub fn serve(listener: &UnixListener) -> Self {
+        Self::serve_at_level(listener, LEVEL)
+    }
+
+    pub fn serve_at_level(listener: &UnixListener, level: u32) -> Self {
         let (stream, _) = listener.accept().unwrap();
         let mut raw = Self(BufReader::new(stream));
         let state = json!({"peer_id": "", "rooms": [], "peers": [], "listen": []});
         let hello = json!({
             "distchat": 1, "version": "", "face": "daemon", "pid": 4711, "author": "0".repeat(64), "profile": "ann",
-            "directory": null, "warnings": [], "state": state,
+            "directory": null, "level": level, "warnings": [], "state": state,
         });
         raw.say(&hello.to_string());
         raw
@@ -75,9 +82,15 @@ impl RawSocket {
 pub fn ask_socket(launch: &Launch, verb: &str, mut request: Value) -> Value {
     request["id"] = 1.into();
     request["do"] = verb.into();
-    request["teams"] = true.into();
     let (mut raw, _) = RawSocket::attach(launch);
     let answer = raw.ask(request);
     assert!(answer["problem"].is_null(), "{answer}");
     answer["answer"].clone()
+}
+
+/// Posts something, such as `{"do": "reply", …}`, and returns the answer.
+pub fn post_on_socket(launch: &Launch, room: &str, post: Value) -> Value {
+    let mut request = json!({"room": room});
+    request["post"] = post;
+    ask_socket(launch, "post", request)
 }

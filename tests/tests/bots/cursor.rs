@@ -57,10 +57,8 @@ impl Reader {
 
 #[track_caller]
 fn assert_fails(finished: &Finished, code: i32, why: &str) {
-    assert!(
-        finished.code == Some(code) && finished.stderr.concat().contains(why) && finished.stdout.is_empty(),
-        "{finished:?}"
-    );
+    assert!(finished.code == Some(code) && finished.stderr.concat().contains(why), "{finished:?}");
+    assert!(finished.stdout.iter().all(|line| line.contains(r#""event":"error""#)), "{finished:?}");
 }
 
 fn send(launch: &Launch, room: &str, lines: &str) {

@@ -40,14 +40,14 @@ fn id_stands_for_a_key_and_a_wrong_time_is_refused() {
         [(&rounded(key), Some("wrong-time")), (&unknown, Some("no-such-message")), (&key[1], None), (key, None)]
     {
         for request in [
-            json!({"do": "react", "to": target, "emoji": "x"}),
+            json!({"do": "post", "post": {"do": "react", "to": target, "emoji": "x"}}),
             json!({"do": "post", "post": {"do": "pin", "to": target, "pinned": true}}),
-            json!({"do": "reactions", "to": [target, key]}),
+            json!({"do": "receipts", "of": [target, key]}),
             json!({"do": "receipts", "of": [target]}),
             json!({"do": "thread", "key": target, "at_most": 1}),
             json!({"do": "lines", "page": {"these": [target]}}),
             json!({"do": "lines", "page": {"after": [target, 1]}}),
-            json!({"do": "messages", "which": {"before": target}, "count": 1}),
+            json!({"do": "thread-page", "key": key, "page": {"around": target}, "at_most": 1}),
             json!({"do": "change-state", "change": {"read": {"room": "p/ops", "up_to": target}}}),
         ] {
             let answer = ask(&mut raw, "p/ops", request.clone());
@@ -55,7 +55,10 @@ fn id_stands_for_a_key_and_a_wrong_time_is_refused() {
         }
         assert_eq!(raw.ask(json!({"id": 1, "do": "notified", "key": target}))["problem"]["code"].as_str(), code);
     }
-    assert_eq!(ask(&mut raw, "p/ops", json!({"do": "delete", "to": [0, key[1]]}))["problem"]["code"], "wrong-time");
+    assert_eq!(
+        ask(&mut raw, "p/ops", json!({"do": "post", "post": {"do": "delete", "to": [0, key[1]]}}))["problem"]["code"],
+        "wrong-time"
+    );
     let page = ask(&mut raw, "p/ops", json!({"do": "lines", "page": {"after": [[0, unknown], 3]}}));
     assert_eq!(page["answer"]["lines"].as_array().unwrap().len(), 3, "a place need not be a message");
 
@@ -74,7 +77,7 @@ fn id_stands_for_a_key_and_a_wrong_time_is_refused() {
     let lines = &page["answer"]["lines"];
     assert!((0..20).all(|n| lines[n]["body"]["text"] == (n + 10).to_string().as_str()), "{lines}");
     assert_eq!(lines[0]["quote"]["key"], *key);
-    ask(&mut raw, "p/ops", json!({"do": "delete", "to": lines[19]["key"][1]}));
+    ask(&mut raw, "p/ops", json!({"do": "post", "post": {"do": "delete", "to": lines[19]["key"][1]}}));
     let page = ask(&mut raw, "p/ops", json!({"do": "lines", "page": {"newest": 1}}));
     assert!(page["answer"]["lines"][0]["body"]["deleted"].is_object(), "{page}");
 }
@@ -84,19 +87,13 @@ fn messages_of_a_request_are_marked_until_it_is_accepted() {
     let machine = Machine::loopback();
     let (ann, bob) = pair(&machine, &["general"]);
     greet(&[&ann, &bob]);
-    let mut watchers =
-        [(false, "/update/event/message/message"), (true, "/update/line/change/added")].map(|(lines, at)| {
-            let (mut raw, _) = RawSocket::attach(ann.launch());
-            raw.ask(json!({"id": 1, "do": "watch", "updates": true, "lines": lines}));
-            (raw, at)
-        });
+    let (mut raw, _) = RawSocket::attach(ann.launch());
+    let raw = &mut raw;
+    raw.ask(json!({"id": 1, "do": "watch", "all": true}));
     for (text, mark) in [("deploy", json!(true)), ("thanks", Value::Null)] {
         run(bob.launch(), &["send", "dm/ann", text]);
-        for (raw, at) in &mut watchers {
-            let line = raw.until(|line| line.pointer(at).is_some_and(|message| message.to_string().contains(text)));
-            assert_eq!([&line["request"], &line.pointer(at).unwrap()["request"]], [&mark; 2], "{line}");
-        }
-        let (raw, _) = &mut watchers[0];
+        let line = raw.until(|line| line["event"]["message"]["message"]["text"] == text);
+        assert_eq!([&line["request"], &line["event"]["message"]["message"]["request"]], [&mark; 2], "{line}");
         let room = raw.ask(json!({"id": 1, "do": "contacts"}))["answer"]["contacts"][0]["room"].take();
         let room = room.as_str().unwrap();
         assert_eq!(

@@ -214,25 +214,24 @@ fn no_letter_is_lost_where_the_terminal_counts_differently() {
 }
 
 #[test]
-fn people_get_plain_words_and_true_counts_while_a_pipe_keeps_the_released_text() {
+fn terminal_and_pipe_get_the_same_words_and_true_counts() {
     let machine = Machine::loopback();
     let ann = machine.chat("ann").plain();
     write_down(ann.clone(), ["one", "two", "three", "/topic whales"].map(str::to_owned));
     let piped = |words: &[&str], input: &[u8]| ann.clone().options(["--linger", "0"]).options(words).run(input);
-    for (command, plain, released) in [
-        ("usage", "ann [3 messages]", "ann [5 entries]"),
-        ("rooms", "3 messages, nobody else online", "3 messages, 0 peers"),
-        ("verify", "all messages are intact", "5 of 5 entries valid"),
+    for (command, plain) in [
+        ("usage", "ann [3 messages]"),
+        ("rooms", "3 messages, nobody else online"),
+        ("verify", "all messages are intact"),
     ] {
         let mut terminal = Terminal::start(ann.clone().options(["--linger", "0", command]), SIZE);
         terminal.wait_text(plain);
         assert_eq!(terminal.wait_exit(), Some(0));
         let finished = piped(&[command], b"");
-        assert!(finished.stdout.concat().contains(released), "{finished:?}");
+        assert!(finished.stdout.concat().contains(plain), "{finished:?}");
     }
-    let lines = piped(&[], b"/fingerprint\n/help\n").stdout.concat();
-    assert!(lines.contains("lobby: 5 entries"), "{lines}");
-    assert!(lines.contains("let a held stranger"), "{lines}");
+    let lines = piped(&[], b"/fingerprint\n").stdout.concat();
+    assert!(lines.contains("lobby: 3 messages"), "{lines}");
     let file = ann.profile_dir().with_extension("bundle");
     let exported = piped(&["export", "lobby", "-o", file.to_str().unwrap()], b"");
     assert!(exported.stderr.concat().contains("3 messages written"), "{exported:?}");

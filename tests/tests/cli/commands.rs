@@ -344,7 +344,7 @@ fn verify_detects_a_tampered_history() {
 fn exit_code_reflects_the_outcome() {
     let machine = Machine::loopback();
     for (command, code, word) in [
-        (&["send", "a/b", "x"][..], USAGE, "slash"),
+        (&["send", "a/b", "x"][..], NOTHING, "slash"),
         (&["send"], USAGE, "ROOM"),
         (&["send", "general", "x", "--lines"], USAGE, "--lines"),
         (&["send", "general", ""], USAGE, "empty"),

@@ -12,7 +12,7 @@ use distchat_tests::{
     Chat, Key, Launch, Machine, PATIENCE, Terminal, gauge,
     helpers::{
         screen::{SIZE, enter, wait_typed},
-        socket::RawSocket,
+        socket::{LEVEL, RawSocket},
     },
     is, is_room,
 };
@@ -427,8 +427,8 @@ fn lines_typed_before_the_room_opens_are_kept() {
     let mut said = Vec::new();
     let mut next = Some(asked);
     while let Some(asked) = next {
-        if asked["do"] == "say" {
-            said.push(asked["text"].clone());
+        if asked["do"] == "post" {
+            said.push(asked["post"]["text"].clone());
             node.answer(&asked, "problem", json!({"code": "room-paused", "message": "the disk is full"}));
         } else {
             node.answer(&asked, "answer", json!("done"));
@@ -544,14 +544,18 @@ fn the_socket_is_for_this_user_and_speaks_json() {
     assert_eq!(problem["problem"]["code"], "room-not-open", "{problem}");
     let problem = raw.ask(json!({"id": 9, "do": "dance"}));
     assert_eq!(problem["problem"]["code"], "question", "{problem}");
+    raw.say(&json!({"id": 9, "do": "watch", "updates": true}).to_string());
+    assert_eq!(raw.line().unwrap()["event"]["warning"]["code"], "other-version");
+    assert_eq!(raw.line().unwrap()["problem"]["code"], "question");
     raw.say("not json");
     assert_eq!(raw.line().unwrap()["problem"]["code"], "question");
 
-    // A client that sends too much is disconnected, and no other client notices.
+    // A client that sends too much is told so and disconnected, and no other client notices.
     let (mut rude, _) = RawSocket::attach(&launch);
-    let sent = rude.0.get_mut().write_all(&vec![b'x'; 4 << 20]);
-    assert!(sent.is_err() || rude.line().is_none());
-    assert_eq!(raw.ask(json!({"id": 10, "do": "watch"}))["answer"], "done");
+    rude.0.get_mut().write_all(&vec![b'x'; (1 << 20) + 1]).unwrap();
+    assert_eq!(rude.line().unwrap()["problem"]["code"], "too-long");
+    assert_eq!(rude.line(), None);
+    assert_eq!(raw.ask(json!({"id": 10, "do": "watch", "rooms": ["general"]}))["answer"], "done");
     raw.say(&json!({"id": 11, "do": "say", "room": "general", "text": "seen"}).to_string());
     // The events of earlier messages may come first.
     raw.until(|line| line["event"]["message"]["message"]["text"] == "seen");
@@ -575,7 +579,7 @@ fn a_search_does_not_wait_until_a_busy_node_has_indexed_everything() {
         let mut searches = 0;
         while let Some(asked) = client.line() {
             let mut answer = json!("done");
-            if asked["do"] == "search" {
+            if asked["do"] == "find" {
                 searches += 1;
                 let indexing = (searches < 20).then(|| json!({"done": searches, "of": 1000 + searches}));
                 answer = json!({"found": {"hits": [], "indexing": indexing}});
@@ -588,6 +592,20 @@ fn a_search_does_not_wait_until_a_busy_node_has_indexed_everything() {
     assert_eq!(node.join().unwrap(), 1);
     let found: Value = serde_json::from_str(&finished.stdout[0]).unwrap();
     assert_eq!(found["indexed"], json!([1, 1001]), "{finished:?}");
+}
+
+#[test]
+fn command_beside_an_older_daemon_says_to_restart_it() {
+    let machine = Machine::loopback();
+    let launch = machine.chat("ann");
+    let listener = listen(&launch);
+    let older = thread::spawn(move || RawSocket::serve_at_level(&listener, LEVEL - 1).line());
+    let finished = launch.options(["send", "general", "hello"]).run(b"");
+    assert_eq!(older.join().unwrap(), None, "it is asked nothing");
+    assert_eq!(finished.code, Some(IN_USE), "{finished:?}");
+    assert!(finished.stderr.concat().contains("process 4711: restart it"), "{finished:?}");
+    let error: Value = serde_json::from_str(&finished.stdout[0]).unwrap();
+    assert_eq!([&error["event"], &error["code"]], ["error", "attach"]);
 }
 
 #[test]

@@ -23,7 +23,7 @@ const USER_VERSION: std::ops::Range<usize> = 60..64;
 fn invalid_options_are_refused() {
     let refused = |options: &[&str]| Machine::loopback().chat("ann").options(options).refused();
     let too_long = "x".repeat(65);
-    for room in [too_long.as_str(), "", " ", "two words", "a/b", "bell\u{7}"] {
+    for room in [too_long.as_str(), "", " ", "two words", "a/b/c", "bell\u{7}"] {
         let finished = refused(&["--room", room]);
         assert_eq!(finished.code, Some(USAGE), "--room {room:?}: {finished:?}");
         assert!(!finished.stderr.is_empty());

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use distchat_tests::{
     Chat, Lan, Launch, PATIENCE,
     helpers::{
-        command::{attempt, has_command, run, string_of},
+        command::{attempt, run, string_of},
         devices::link,
         files::{get, share},
         private::invitation_to,
@@ -45,14 +45,13 @@ impl Hall {
         self.lan.host(host).chat(&name).nick(&name).env("DISTCHAT_TEST_HALL", "3,0")
     }
 
-    /// Returns two chats that are not connected, the later ones first. Neither has release 0.4, which knows no files
-    /// and no direct messages.
+    /// Returns two chats that are not connected, the later ones first.
     fn strangers(&self) -> (&Chat, &Chat) {
-        let able: Vec<&Chat> = self.chats.iter().rev().filter(|chat| has_command(chat.launch(), "share")).collect();
-        for &one in &able {
+        let chats: Vec<&Chat> = self.chats.iter().rev().collect();
+        for &one in &chats {
             let peers = peers_of(one);
             let is_stranger = |other: &&Chat| other.pid() != one.pid() && !peers.contains(&peer_id(other));
-            if let Some(other) = able.iter().copied().find(is_stranger) {
+            if let Some(other) = chats.iter().copied().find(is_stranger) {
                 return (one, other);
             }
         }
@@ -137,61 +136,4 @@ fn members_of_a_private_room_and_of_a_team_find_each_other() {
         attempt(newcomer.launch(), &["peers"]).stderr.concat().contains("very many computers")
     });
     create_team(&[one, &newcomer], "");
-}
-
-#[cfg(all(unix, feature = "full"))]
-mod other_build {
-    use distchat_tests::helpers::{command::patient, release::other};
-
-    use super::*;
-
-    /// The host with the earlier release comes late, when the others no longer dial everybody.
-    const EARLIER: usize = CROWD - 2;
-
-    #[test]
-    #[ignore = "slow"]
-    fn earlier_release_takes_part_in_a_hall() {
-        let program = |host, launch| if host == EARLIER { other(launch) } else { launch };
-        let Some(hall) = Hall::gather(program) else { return };
-        let earlier = &hall.chats[EARLIER];
-        if has_command(earlier.launch(), "share") {
-            let content = vec![8; LARGE_FILE];
-            share(earlier.launch(), "general", "old.iso", &content);
-            hall.chats[0].wait_for("the file", PATIENCE, |event| is(event, "file"));
-            assert!(get(hall.chats[0].launch(), "general", "old.iso") == content);
-        }
-        if has_command(earlier.launch(), "contacts") {
-            earlier.send(&format!("/msg {} from before", hall.chats[1].author()));
-            hall.chats[1].wait_text("from before");
-        }
-
-        hall.carries_long_line_and_large_file();
-        hall.carries_direct_messages();
-        hall.confirms_by_more_than_the_peers();
-        if has_command(earlier.launch(), "link") {
-            link(earlier.launch(), &hall.launch(CROWD));
-        }
-    }
-
-    #[test]
-    #[ignore = "slow"]
-    fn command_catches_up_from_an_earlier_release_in_a_hall() {
-        let program = |host, launch| if host == EARLIER { other(launch) } else { launch };
-        let Some(hall) = Hall::gather(program) else { return };
-        let earlier = &hall.chats[EARLIER];
-        if !has_command(earlier.launch(), "private") {
-            return;
-        }
-        earlier.ask("/private deal", "joined");
-        let partner = hall.launch(CROWD);
-        run(&partner, &["accept", &invitation_to(earlier.launch(), "p/deal")]);
-        // A host delays its next mDNS answer for each one that it hears, and the whole crowd has only just started.
-        run(&patient(&partner), &["history", "p/deal", "--sync"]);
-        for round in 0..10 {
-            let text = format!("offer {round}");
-            earlier.say_and_wait(&text);
-            let history = run(&partner, &["history", "p/deal", "--sync"]);
-            assert!(history.iter().any(|line| line["text"] == text), "round {round}: {history:?}");
-        }
-    }
 }

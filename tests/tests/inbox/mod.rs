@@ -10,7 +10,7 @@ use distchat_tests::{
     helpers::{
         command::{run, texts},
         devices::link,
-        socket::{RawSocket, ask_socket},
+        socket::{ask_socket, post_on_socket},
         team::{GENERAL, create_team},
         wait::{eventually, greet, wait_lines},
     },
@@ -116,13 +116,9 @@ fn devices_share_the_level_and_what_is_unread() {
     }
     let key = items(&desk)[0]["line"]["key"].clone();
 
-    let (mut released, _) = RawSocket::attach(desk.launch());
-    released.ask(json!({"id": 1, "do": "watch", "updates": true, "alerts": true, "lines": true}));
     change(&desk, json!({"notify": {"room": "general", "level": "none"}}));
     change(&desk, json!({"read": {"room": "general", "up_to": key}}));
     ask_socket(desk.launch(), "inbox-seen", json!({"room": "general", "keys": [key]}));
-    let told = released.until(|line| line["update"]["state"].is_object());
-    assert!(told["update"]["state"]["notify"].is_null(), "a released client cannot decode {told}");
     wait_item(&laptop, false, false);
     change(&laptop, json!({"unread": {"room": "general", "from": key}}));
     change(&laptop, json!({"notify": {"room": "general", "level": "mentions"}}));
@@ -137,7 +133,7 @@ fn devices_share_the_level_and_what_is_unread() {
     };
     ask_socket(desk.launch(), "thread-level", json!({"room": "general", "key": key, "level": "followed"}));
     wait_thread(&laptop, "following", json!(true));
-    let reply = || ask_socket(bob.launch(), "reply", json!({"room": "general", "to": key, "text": "a reply"}));
+    let reply = || post_on_socket(bob.launch(), "general", json!({"do": "reply", "to": key, "text": "a reply"}));
     reply();
     let last = reply()["message"]["key"].clone();
     for chat in [&desk, &laptop] {
@@ -158,7 +154,7 @@ fn devices_share_the_level_and_what_is_unread() {
         ask_socket(desk.launch(), "say", json!({"room": "general", "text": "second topic"}))["message"]["key"].clone();
     bob.wait_text("second topic");
     let [_, mention, newest] = ["one", "@ann please sign", "three"].map(|text| {
-        ask_socket(bob.launch(), "reply", json!({"room": "general", "to": root, "text": text}))["message"]["key"]
+        post_on_socket(bob.launch(), "general", json!({"do": "reply", "to": root, "text": text}))["message"]["key"]
             .clone()
     });
     let card =

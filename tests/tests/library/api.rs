@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use distchat_node::{
-    Config, ConnectError, Counters, Event, Fault, Key, MAX_BODY, MAX_CARRY_PAGE, Multiaddr, NickError, Node, PeerId,
-    Problem, Room, RoomError, RoomId, RoomState, SearchError, Verified, VerifyError, inspect,
+    Code, Config, ConnectError, Counters, Fault, Key, MAX_BODY, MAX_CARRY_PAGE, Multiaddr, NickError, Node, Page,
+    PeerId, Post, Problem, Room, RoomError, RoomId, RoomState, SearchError, Update, Verified, VerifyError, inspect,
     probe::{self, Answer, AskError, Link, Outcome, Prober, Refusal, Request, Unmet, Via},
 };
 
@@ -30,7 +30,7 @@ async fn start_errors_name_cause_and_exit_code() {
     let error = Node::start(Config { profile: "../alice".into(), ..on_disk(&directory) }).await.unwrap_err();
     assert!(error.to_string().contains("is not a valid profile name"), "{error}");
     let node = Node::start(on_disk(&directory)).await.unwrap();
-    assert_eq!(Node::start(on_disk(&directory)).await.unwrap_err().exit_code(), 3);
+    assert_eq!(Node::start(on_disk(&directory)).await.unwrap_err().code(), Code::InUse);
     node.shutdown().await;
 }
 
@@ -60,14 +60,14 @@ fn inspect_reports_a_foreign_file_and_an_empty_run_directory() {
 #[tokio::test]
 async fn bad_input_gets_its_error() {
     let (node, room) = offline().await;
-    assert_eq!(room.set_nick("  ").await, Err(RoomError::Nick(NickError)));
-    assert_eq!(room.set_nick("tab\tstop").await.unwrap_err().code(), "bad-nick");
+    assert_eq!(room.post(&Post::Nick { nick: "  ".into() }).await, Err(RoomError::Nick(NickError)));
+    assert_eq!(room.post(&Post::Nick { nick: "tab\tstop".into() }).await.unwrap_err().code(), Code::BadNick);
     let too_long = RoomError::TooLong { len: MAX_BODY + 1, max: MAX_BODY };
-    assert_eq!(room.broadcast(&"x".repeat(MAX_BODY + 1)).await, Err(too_long));
+    assert_eq!(room.post(&Post::text("x".repeat(MAX_BODY + 1))).await, Err(too_long));
     assert_eq!(room.receipt(Key::MIN).await, Err(RoomError::NoReceipt));
-    assert_eq!(node.search("?!", 10).await.unwrap_err().code(), "no-words");
+    assert_eq!(node.search("?!", 10).await.unwrap_err().code(), Code::NoWords);
     assert_eq!(node.search(&"many ".repeat(33), 10).await, Err(SearchError::TooMany { max: 32 }));
-    assert_eq!(node.connect("/ip4/127.0.0.1/tcp/1".parse().unwrap()).await.unwrap_err().code(), "offline");
+    assert_eq!(node.connect("/ip4/127.0.0.1/tcp/1".parse().unwrap()).await.unwrap_err().code(), Code::Offline);
     assert_eq!(node.counters(), Counters::default());
     node.shutdown().await;
 }
@@ -76,21 +76,21 @@ async fn bad_input_gets_its_error() {
 async fn left_room_refuses_calls_and_keeps_its_history() {
     let (node, room) = offline().await;
     room.crash().await.unwrap();
-    room.broadcast("the blue whale").await.unwrap();
+    room.post(&Post::text("the blue whale")).await.unwrap();
     assert_eq!(room.info().state, RoomState::Restarted);
     node.leave_room(room.name()).await.unwrap();
     assert_eq!(room.info().state, RoomState::Left);
-    assert_eq!(room.messages(10).await, Err(RoomError::Left(room.name().clone())));
+    assert_eq!(room.lines(Page::Newest(10)).await, Err(RoomError::Left(room.name().clone())));
     let hit = node.search("whale", 10).await.unwrap().hits.remove(0);
     let again = node.open_room(&hit.room).await.unwrap();
-    assert_eq!(again.messages_before(hit.message.key.next(), 10).await.unwrap(), [hit.message]);
+    assert_eq!(again.lines(Page::Before(hit.message.key.next(), 10)).await.unwrap(), [hit.message]);
     node.shutdown().await;
 }
 
 #[tokio::test]
 async fn shutdown_ends_events_and_calls() {
     let (node, room) = offline().await;
-    let mut events = node.events();
+    let mut events = node.subscribe();
     let mut verification = node.verify().await.unwrap();
     node.shutdown().await;
     node.shutdown().await;
@@ -98,7 +98,7 @@ async fn shutdown_ends_events_and_calls() {
     while let Some(event) = events.next().await {
         last = Some(event);
     }
-    assert!(matches!(last, Some(Event::Room { state: RoomState::Left, .. })), "{last:?}");
+    assert!(matches!(last, Some(Update::Room { state: RoomState::Left, .. })), "{last:?}");
     assert_eq!(node.open_room(room.name()).await.err(), Some(RoomError::Closed));
     assert_eq!(verification.step().await, Err(VerifyError::Closed));
 }
@@ -106,24 +106,24 @@ async fn shutdown_ends_events_and_calls() {
 #[tokio::test]
 async fn last_reaction_and_topic_count() {
     let (node, room) = offline().await;
-    let key = room.broadcast("lunch?").await.unwrap().key;
+    let key = room.post(&Post::text("lunch?")).await.unwrap().key;
     for text in ["🍕", "🍜"] {
-        room.react(key, text).await.unwrap();
-        room.set_topic(text).await.unwrap();
-        let reactions = room.reactions(&[Key::MIN, key]).await.unwrap();
-        assert!(reactions.iter().map(|reaction| (reaction.to, &*reaction.emoji)).eq([(key, text)]));
+        room.post(&Post::Reaction { to: key, emoji: text.into() }).await.unwrap();
+        room.post(&Post::Topic { text: text.into() }).await.unwrap();
+        let reactions = super::reactions_to(&room, key).await;
+        assert_eq!(reactions, [(node.author(), text.to_owned())]);
         assert_eq!(room.topic().await.unwrap().unwrap().text, text);
     }
-    room.react(key, "").await.unwrap();
-    assert_eq!(room.reactions(&[key]).await.unwrap(), []);
+    room.post(&Post::Reaction { to: key, emoji: "".into() }).await.unwrap();
+    assert_eq!(super::reactions_to(&room, key).await, []);
     node.shutdown().await;
 }
 
 #[tokio::test]
 async fn export_page_has_at_least_one_message() {
     let (node, room) = offline().await;
-    room.broadcast("one").await.unwrap();
-    let second = room.broadcast("two").await.unwrap();
+    room.post(&Post::text("one")).await.unwrap();
+    let second = room.post(&Post::text("two")).await.unwrap();
     let newest = room.export(None, 1).await.unwrap();
     assert_eq!(newest.messages.len(), 1);
     assert_eq!(newest.next, Some(second.key));
@@ -136,7 +136,7 @@ async fn export_page_has_at_least_one_message() {
 #[tokio::test]
 async fn verification_reports_the_store_and_then_each_room() {
     let (node, room) = offline().await;
-    room.broadcast("hello").await.unwrap();
+    room.post(&Post::text("hello")).await.unwrap();
     let mut verification = node.verify().await.unwrap();
     assert_eq!(verification.step().await.unwrap(), Some(Verified::Store { problems: vec![] }));
     let Some(Verified::Room(report)) = verification.step().await.unwrap() else { panic!("no report") };
@@ -172,9 +172,9 @@ async fn peer_without_a_common_room_has_no_author_and_no_room_names() {
     let alice = start("alice").await;
     let bob = start("bob").await;
     let secret = bob.open_room(&"secret".parse().unwrap()).await.unwrap();
-    let mut events = alice.events();
+    let mut events = alice.subscribe();
     alice.connect(bob.listeners().remove(0)).await.unwrap();
-    while !matches!(events.next().await.unwrap(), Event::Peer { connected: true, .. }) {}
+    while !matches!(events.next().await.unwrap(), Update::Peer { connected: true, .. }) {}
     assert!(alice.peers().iter().map(|peer| (peer.peer_id, peer.author)).eq([(bob.peer_id(), None)]));
     // No event reports subscriptions.
     let seen = loop {

@@ -81,7 +81,7 @@ async fn each_reason_concerns_the_user_and_the_sender_sees_it() {
     assert!(lines.iter().filter_map(|line| line.concern).eq(reasons), "{lines:?}");
     assert_eq!(user.inbox().await, ["*@all", "*@first", "*@here", "*after", "*answer"]);
     assert_eq!(user.node.unread(user.room.name()).await.unwrap().mentions, 5);
-    other.room.set_nick("First Too").await.unwrap();
+    other.room.post(&Post::Nick { nick: "First Too".into() }).await.unwrap();
     user.hear(&other).await;
     assert_eq!(user.inbox().await.len(), 5, "a namesake takes nothing away");
 

@@ -1,7 +1,7 @@
 //! Lines and their changes, records, and posts that are repeated.
 
 use distchat_node::{
-    Body, Change, Delivery, Event, FileState, GuestId, Key, Line, MAX_BATCH, MAX_BODY, Node, Page, Post, PostToken,
+    Body, Change, Code, Delivery, FileState, GuestId, Key, Line, MAX_BATCH, MAX_BODY, Node, Page, Post, PostToken,
     Room, RoomError, RoomState, StateChange, Subscription, Update,
 };
 use distchat_tests::{PATIENCE, helpers::random::Random};
@@ -185,8 +185,8 @@ async fn repeated_token_posts_once_also_at_once_and_after_a_restart() {
         let guest = room.post_as(GuestId(1), &hello, Some(of_guest)).await.unwrap();
         keys.push([first.unwrap().key, second.unwrap().key, guest]);
         let other = Post::text("bye");
-        assert_eq!(room.post_once(&other, own).await.unwrap_err().code(), "token-reused");
-        assert_eq!(room.post_as(GuestId(1), &other, Some(of_guest)).await.unwrap_err().code(), "token-reused");
+        assert_eq!(room.post_once(&other, own).await.unwrap_err().code(), Code::TokenReused);
+        assert_eq!(room.post_as(GuestId(1), &other, Some(of_guest)).await.unwrap_err().code(), Code::TokenReused);
         // The same text with another token is another post, and continues the guest's chain.
         room.post_as(GuestId(1), &hello, Some(PostToken::random())).await.unwrap();
         assert_eq!(room.lines(Page::Newest(9)).await.unwrap().len(), 2 + run);
@@ -238,7 +238,7 @@ async fn notices_leave_out_what_people_write() {
     let mut states = Vec::new();
     while let Some(notice) = notices.next().await {
         match notice {
-            Update::Event(Event::Room { state, .. }) => states.push(state),
+            Update::Room { state, .. } => states.push(state),
             other => panic!("{other:?}"),
         }
     }
@@ -319,7 +319,7 @@ async fn emoji_given_at_once_all_count_and_a_repeated_one_changes_nothing() {
     let first = room.post_once(&set("🍇", true), token).await.unwrap();
     let posts = ["🍈", "🍉", "🍊", "🍋", "🍌"].into_iter().map(|emoji| post(&room, set(emoji, true)));
     futures::future::join_all(posts).await;
-    assert_eq!(room.post(&set("🍍", true)).await.unwrap_err().code(), "not-allowed");
+    assert_eq!(room.post(&set("🍍", true)).await.unwrap_err().code(), Code::NotAllowed);
 
     post(&room, set("🍇", false)).await;
     assert_eq!(room.post_once(&set("🍇", true), token).await.unwrap(), first);

@@ -3,9 +3,7 @@
 use std::time::Duration;
 
 use distchat_crdt::{AuthorId, Message};
-use distchat_node::{
-    Builder, Concern, Event, MAX_CARRY_PAGE, Node, Page, Post, Room, RoomName, Standing, TeamChange, Update,
-};
+use distchat_node::{Builder, Concern, MAX_CARRY_PAGE, Node, Page, Post, Room, RoomName, Standing, TeamChange, Update};
 use distchat_tests::PATIENCE;
 use tokio::time::{interval, timeout};
 
@@ -95,7 +93,7 @@ async fn added_colleague_gets_members_and_news_but_no_direct_message() {
     let name = RoomName::parse_local("acme/deal").unwrap();
     let deal = ann.teams().create_private_room(&name, None, &[]).await.unwrap();
 
-    let early = deal.broadcast("@bob, does cyd know?").await.unwrap();
+    let early = deal.post(&Post::text("@bob, does cyd know?")).await.unwrap();
     let unreached = ann.teams().unreached(deal.name(), early.key..=early.key).await.unwrap();
     assert_eq!(unreached.iter().map(|person| person.author).collect::<Vec<_>>(), [bob.author()]);
     after(early).await;
@@ -159,7 +157,7 @@ async fn added_colleague_gets_members_and_news_but_no_direct_message() {
     bob.accept(invitation.expose()).await.unwrap();
     loop {
         let update = timeout(PATIENCE, updates.next()).await.unwrap().unwrap();
-        if let Some(Event::Warning { message, .. }) = update.into_event()
+        if let Update::Warning { message, .. } = update
             && message.contains("bob is back in the team")
         {
             assert!(message.ends_with("and group messages: deal; bob (former), cyd"), "{message}");
@@ -229,14 +227,14 @@ async fn offline_member_finds_the_group_by_its_invitation_and_writes_after_a_rem
     assert_eq!(group_at_bob.name(), group.name());
     assert_eq!(title(&bob, &group).await.unwrap(), "ann, cyd");
 
-    after(group_at_bob.broadcast("in time").await.unwrap()).await;
+    after(group_at_bob.post(&Post::text("in time")).await.unwrap()).await;
     ann.teams().change("acme", TeamChange::Remove(bob.author())).await.unwrap();
     // His invitation is still in the outbox, and must not make him a contact.
     ann.hand_over().await.unwrap();
     let contact = ann.contacts().into_iter().find(|contact| contact.author == bob.author()).unwrap();
     assert_eq!(contact.standing, Standing::Request);
-    after(general.broadcast("bob is out").await.unwrap()).await;
-    group_at_bob.broadcast("too late").await.unwrap();
+    after(general.post(&Post::text("bob is out")).await.unwrap()).await;
+    group_at_bob.post(&Post::text("too late")).await.unwrap();
     carry(&group_at_bob, &group).await;
     let lines = group.lines(Page::Newest(9)).await.unwrap();
     let judged: Vec<(&str, bool)> = lines.iter().map(|line| (line.text(), line.after_removal)).collect();
@@ -282,7 +280,7 @@ async fn hear_from(node: &Node, other: &Node) {
     node.set_offline(false).await.unwrap();
     node.connect(other.listeners().remove(0)).await.unwrap();
     let general = other.room(&RoomName::parse_local("acme/general").unwrap()).unwrap();
-    general.broadcast("hello").await.unwrap();
+    general.post(&Post::text("hello")).await.unwrap();
     copy_at(node, &general).await;
 }
 
@@ -295,7 +293,7 @@ async fn group_from_before_a_return_is_over_for_a_member_who_has_only_its_invita
     let bob = colleague(&ann, "bob").await;
     cyd.set_offline(true).await.unwrap();
     let earlier = bob.teams().group(&[ann.author(), cyd.author()]).await.unwrap();
-    after(earlier.broadcast("lunch?").await.unwrap()).await;
+    after(earlier.post(&Post::text("lunch?")).await.unwrap()).await;
     remove_and_readmit(&ann, &bob).await;
     ann.set_offline(true).await.unwrap();
 
@@ -306,7 +304,7 @@ async fn group_from_before_a_return_is_over_for_a_member_who_has_only_its_invita
     assert!(cyd.room(earlier.name()).unwrap().lines(Page::Newest(9)).await.unwrap().is_empty());
     assert_ne!(group.name(), earlier.name());
     assert_eq!(title(&cyd, &earlier).await.unwrap(), "ann, bob (former)");
-    group.broadcast("coffee?").await.unwrap();
+    group.post(&Post::text("coffee?")).await.unwrap();
     copy_at(&bob, &group).await;
     for node in [ann, bob, cyd] {
         node.shutdown().await;
@@ -324,7 +322,7 @@ async fn group_from_before_a_return_stays_over_when_its_invitations_are_repeated
     dan.set_offline(true).await.unwrap();
     let everybody = [bob.author(), cyd.author(), dan.author()];
     let earlier = bob.teams().group(&everybody).await.unwrap();
-    after(earlier.broadcast("lunch?").await.unwrap()).await;
+    after(earlier.post(&Post::text("lunch?")).await.unwrap()).await;
     hear_from(&cyd, &bob).await;
     let earlier_at_cyd = copy_at(&cyd, &earlier).await;
     addition_by(&cyd, &earlier_at_cyd, 1).await;
@@ -344,12 +342,12 @@ async fn group_from_before_a_return_stays_over_when_its_invitations_are_repeated
     assert_eq!(dan.teams().existing_group(&everybody).await.unwrap(), None);
 
     hear_from(&cyd, &bob).await;
-    let mention = earlier_at_cyd.broadcast("@bob, are you here?").await.unwrap().key;
+    let mention = earlier_at_cyd.post(&Post::text("@bob, are you here?")).await.unwrap().key;
     let unreached = cyd.teams().unreached(earlier.name(), mention..=mention).await.unwrap();
     assert!(unreached.iter().any(|person| person.author == bob.author()));
     let group = cyd.teams().group(&everybody).await.unwrap();
     assert_ne!(group.name(), earlier.name());
-    group.broadcast("coffee?").await.unwrap();
+    group.post(&Post::text("coffee?")).await.unwrap();
     copy_at(&bob, &group).await;
     for node in [ann, bob, cyd, dan] {
         node.shutdown().await;

@@ -11,7 +11,7 @@ use distchat_crdt::{
     clock::{Clocks, Now},
     kind,
 };
-use distchat_node::{Event, Key, Node, Post, Query, Update};
+use distchat_node::{Key, Node, Page, Post, Query, Update};
 use distchat_tests::{
     Machine,
     helpers::{
@@ -88,27 +88,28 @@ async fn every_order_of_arrival_gives_one_view_and_only_authors_change_it() {
         let name: RoomName = format!("room{round}").parse().unwrap();
         let (mut messages, expected) = story(&name, &mut random);
         let room = node.open_room(&name).await.unwrap();
-        let mut updates = node.updates();
+        let mut updates = node.subscribe();
         random.shuffle(&mut messages);
         while !messages.is_empty() {
             let batch_size = 1 + random.below(4);
             let batch = messages.split_off(messages.len().saturating_sub(batch_size));
             room.import(batch.iter().map(|message| message.bytes().to_vec()).collect()).await.unwrap();
         }
-        let read = room.messages(100).await.unwrap().into_iter().map(|line| (line.key, line.text));
+        let read =
+            room.lines(Page::Newest(100)).await.unwrap().into_iter().map(|line| (line.key, line.text().to_owned()));
         assert_eq!(read.collect::<BTreeMap<_, _>>(), expected, "the history");
 
         room.post(&Post::Topic { text: "the end".into() }).await.unwrap();
         let mut followed = BTreeMap::new();
         loop {
             match updates.next().await.unwrap() {
-                Update::Event(Event::Message { message, .. }) => {
-                    followed.insert(message.key, message.text.clone());
+                Update::Line { change: distchat_node::Change::Added(message), .. } => {
+                    followed.insert(message.key, message.text().to_owned());
                 }
                 Update::Revised { revision, .. } => {
                     followed.insert(revision.to, revision.text);
                 }
-                Update::Event(Event::Topic { room, .. }) if room == name => break,
+                Update::Topic { room, .. } if room == name => break,
                 _ => {}
             }
         }
@@ -119,7 +120,11 @@ async fn every_order_of_arrival_gives_one_view_and_only_authors_change_it() {
         let found = loop {
             let found = node.find(&query, 100).await.unwrap();
             if found.indexing.is_none() {
-                break found.hits.into_iter().map(|hit| (hit.message.key, hit.message.text)).collect::<Vec<_>>();
+                break found
+                    .hits
+                    .into_iter()
+                    .map(|hit| (hit.message.key, hit.message.text().to_owned()))
+                    .collect::<Vec<_>>();
             }
         };
         let current: BTreeSet<_> = expected.into_iter().filter(|(_, text)| !text.is_empty()).collect();

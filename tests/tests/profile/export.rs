@@ -10,7 +10,7 @@ use std::{
 use distchat_crdt::{Draft, Key, Keypair, Message, Signer, Timestamp, kind};
 use distchat_hostile::Impostor;
 use distchat_node::{
-    Config, Event, Imported, MAX_CARRY_PAGE, Node, Room, RoomId, RoomName,
+    Change, Config, Imported, MAX_CARRY_PAGE, Node, Page, Post, Room, RoomId, RoomName, Update,
     bundle::{MAX_BUNDLE_CONTENT, Part, Reader, Tally, Writer},
 };
 use distchat_tests::helpers::random::Random;
@@ -140,38 +140,38 @@ async fn export_imports_whole_and_idempotently() {
     let (bob, at_bob) = start("bob", None).await;
     let messages = talk(3000, |n| n % 7 == 0);
     assert_eq!(import(&at_alice, &bundle_of(&messages)).await.0, new(3000));
-    at_alice.broadcast("and one of her own").await.unwrap();
+    at_alice.post(&Post::text("and one of her own")).await.unwrap();
     // Pages of one message and of many produce the same file.
     let file = export(&at_alice, MAX_CARRY_PAGE).await;
     assert_eq!(export(&at_alice, 1).await, file);
     assert!(file.len() > 4 * MAX_BUNDLE_CONTENT, "several frames");
 
-    let mut events = bob.events();
+    let mut events = bob.subscribe();
     let (imported, tally) = import(&at_bob, &file).await;
     assert_eq!(imported, new(3002), "the name came before what she said");
     assert!(tally.is_whole());
     let mut told = 0;
     while told < 3001 {
-        if let Event::Message { .. } = events.next().await.unwrap() {
+        if let Update::Line { change: Change::Added(_), .. } = events.next().await.unwrap() {
             told += 1;
         }
     }
     assert_eq!(at_bob.fingerprint().await.unwrap(), at_alice.fingerprint().await.unwrap());
-    let texts = |messages: Vec<distchat_node::Message>| -> Vec<_> {
-        messages.into_iter().map(|message| (message.key, message.nick, message.text)).collect()
+    let texts = |messages: Vec<distchat_node::Line>| -> Vec<_> {
+        messages.into_iter().map(|message| (message.key, message.nick, message.body)).collect()
     };
-    let here = texts(at_bob.messages(9999).await.unwrap());
-    assert_eq!(here, texts(at_alice.messages(9999).await.unwrap()));
+    let here = texts(at_bob.lines(Page::Newest(9999)).await.unwrap());
+    assert_eq!(here, texts(at_alice.lines(Page::Newest(9999)).await.unwrap()));
     assert_eq!(here.len(), 3001);
 
     assert_eq!(import(&at_bob, &file).await.0, Imported { known: 3002, ..new(0) });
     // What Bob says now follows the imported messages, and Alice gets it from a file, too.
-    at_bob.broadcast("thank you").await.unwrap();
+    at_bob.post(&Post::text("thank you")).await.unwrap();
     let bobs_file = export(&at_bob, 100_000).await;
     let (imported, _) = import(&at_alice, &bobs_file).await;
     assert_eq!(imported, Imported { known: 3002, ..new(2) });
     assert_eq!(at_bob.fingerprint().await.unwrap(), at_alice.fingerprint().await.unwrap());
-    assert_eq!(at_alice.messages(1).await.unwrap()[0].text, "thank you");
+    assert_eq!(at_alice.lines(Page::Newest(1)).await.unwrap()[0].text(), "thank you");
     alice.shutdown().await;
     bob.shutdown().await;
 }
@@ -303,22 +303,22 @@ async fn peers_receive_and_confirm_imported_messages() {
     let bob = Node::start(online("bob")).await.unwrap();
     let at_alice = alice.open_room(&general()).await.unwrap();
     let at_bob = bob.open_room(&general()).await.unwrap();
-    let mut events = bob.events();
+    let mut events = bob.subscribe();
     alice.connect(bob.listeners().remove(0)).await.unwrap();
-    while !matches!(events.next().await.unwrap(), Event::Synced { .. }) {}
+    while !matches!(events.next().await.unwrap(), Update::Synced { .. }) {}
     let messages = talk(800, |n| n % 5 == 0);
     assert_eq!(import(&at_alice, &bundle_of(&messages)).await.0, new(800));
     let mut told = BTreeSet::new();
     while told.len() < 800 {
-        if let Event::Message { message, .. } = events.next().await.unwrap() {
+        if let Update::Line { change: Change::Added(message), .. } = events.next().await.unwrap() {
             told.insert(message.key);
         }
     }
     assert_eq!(held(&at_bob).await, held(&at_alice).await);
-    let last = at_alice.broadcast("did you get it?").await.unwrap().key;
+    let last = at_alice.post(&Post::text("did you get it?")).await.unwrap().key;
     assert_eq!(at_alice.on_disks(last, 1).await.unwrap().on, [bob.author()]);
     // Messages that arrive while a room is catching up are not late, wherever they come from.
-    assert!(at_bob.messages(9).await.unwrap().iter().all(|message| message.delay.is_none()));
+    assert!(at_bob.lines(Page::Newest(9)).await.unwrap().iter().all(|message| message.delay.is_none()));
     alice.shutdown().await;
     bob.shutdown().await;
 }
@@ -329,24 +329,24 @@ async fn imported_messages_are_late_as_synced_ones_would_be() {
     let (bob, at_bob) = start("bob", None).await;
     // Neither has received the other's messages, so only their clocks decide the order.
     for (room, text) in [(&at_alice, "a1"), (&at_bob, "b1"), (&at_alice, "a2")] {
-        let said = room.broadcast(text).await.unwrap();
-        while now_ms() <= said.time.millis() {
+        let said = room.post(&Post::text(text)).await.unwrap();
+        while now_ms() <= said.key.time.millis() {
             tokio::time::sleep(std::time::Duration::from_millis(1)).await;
         }
     }
     import(&at_alice, &export(&at_bob, MAX_CARRY_PAGE).await).await;
-    let late = |messages: Vec<distchat_node::Message>| -> Vec<(String, bool)> {
-        messages.into_iter().map(|message| (message.text, message.delay.is_some())).collect()
+    let late = |messages: Vec<distchat_node::Line>| -> Vec<(String, bool)> {
+        messages.into_iter().map(|message| (message.text().to_owned(), message.delay.is_some())).collect()
     };
     let expect = [("a1", false), ("b1", true), ("a2", false)].map(|(text, late)| (text.to_owned(), late));
-    assert_eq!(late(at_alice.messages(9).await.unwrap()), expect);
+    assert_eq!(late(at_alice.lines(Page::Newest(9)).await.unwrap()), expect);
 
     // A user who had nothing is not told that everything is late, however many pages it comes in.
     let (carol, at_carol) = start("carol", None).await;
     for message in at_alice.export(None, MAX_CARRY_PAGE).await.unwrap().messages {
         assert_eq!(at_carol.import(vec![message]).await.unwrap(), new(1));
     }
-    assert_eq!(late(at_carol.messages(9).await.unwrap()), expect.map(|(text, _)| (text, false)));
+    assert_eq!(late(at_carol.lines(Page::Newest(9)).await.unwrap()), expect.map(|(text, _)| (text, false)));
     for node in [alice, bob, carol] {
         node.shutdown().await;
     }

@@ -10,7 +10,7 @@ use std::{
 };
 
 use distchat_crdt::{AuthorId, Message, Room, RoomName, Zip215};
-use distchat_node::{Config, MAX_CARRY_PAGE, Node};
+use distchat_node::{Config, MAX_CARRY_PAGE, Node, Post};
 use distchat_tests::{
     Machine,
     faults::{
@@ -203,7 +203,7 @@ async fn judge(case: &Case, script: &Script) {
         let room = node.open_room(&name.parse().unwrap()).await;
         let room = room.unwrap_or_else(|error| panic!("{}: {name} does not open: {error}", case.name));
         check_room(case, script, &node.author(), &room).await;
-        room.broadcast("after the cut").await.unwrap_or_else(|error| panic!("{}: {error}", case.name));
+        room.post(&Post::text("after the cut")).await.unwrap_or_else(|error| panic!("{}: {error}", case.name));
     }
     node.shutdown().await;
 }

@@ -7,7 +7,7 @@ use std::{
 };
 
 use distchat_crdt::{Key, Message};
-use distchat_node::{Config, Fault, Node, RoomReport, Verified, VerifyError};
+use distchat_node::{Config, Fault, Node, Post, RoomReport, Verified, VerifyError};
 use distchat_tests::{PATIENCE, helpers::random::Random};
 
 use super::export::{bundle_of, import, start, talk};
@@ -60,8 +60,8 @@ fn all_rows(disk: &Path) -> Vec<Vec<rusqlite::types::Value>> {
 async fn history(disk: &Path, messages: &[Message]) -> Key {
     let (node, room) = start("alice", Some(disk)).await;
     import(&room, &bundle_of(messages)).await;
-    let own = room.broadcast("one of my own").await.unwrap().key;
-    node.open_room(&"other".parse().unwrap()).await.unwrap().broadcast("hello").await.unwrap();
+    let own = room.post(&Post::text("one of my own")).await.unwrap().key;
+    node.open_room(&"other".parse().unwrap()).await.unwrap().post(&Post::text("hello")).await.unwrap();
     node.shutdown().await;
     own
 }
@@ -262,7 +262,7 @@ async fn a_room_goes_on_without_the_messages_that_were_overwritten() {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
         // Her name was overwritten as well, so it comes again with the next message.
-        room.broadcast("and on it goes").await.unwrap();
+        room.post(&Post::text("and on it goes")).await.unwrap();
         assert_eq!(room.fingerprint().await.unwrap().messages, 22 - 6 + 2, "{value}");
         node.shutdown().await;
     }

@@ -12,7 +12,7 @@ use distchat_tests::binary::workspace;
 type Layers = &'static [&'static [&'static str]];
 
 const LIBRARY: Layers =
-    &[&["compat"], &["node", "relay"], &["files"], &["room"], &["account", "net", "store"], &["model"], &["util"]];
+    &[&["node", "relay"], &["files"], &["room"], &["account", "net", "store"], &["model"], &["util"]];
 const CLIENT: Layers = &[&["output"], &["execute"], &["model"], &["features"], &["rpc"], &["base"]];
 const MAX_FILES: usize = 20;
 

@@ -43,16 +43,28 @@ fn every_claim_names_a_test_that_exists() {
 }
 
 #[test]
-fn variants_exist_and_hold_no_claim_or_promise() {
-    let claims = fs::read_to_string(workspace().join("docs/internals/claims.md")).unwrap();
-    let variants = fs::read_to_string(workspace().join(".ci/variants")).unwrap();
-    for test in variants.lines().filter(|line| !line.starts_with('#')) {
-        let (path, name) = source(test);
-        let source = fs::read_to_string(&path).unwrap_or_default();
-        assert!(source.contains(&format!("fn {name}(")), "there is no test {test}");
-        let is_promise =
-            ["release::", "snapshots::", "_of_the_preview", "older_profile"].iter().any(|mark| test.contains(mark));
-        let is_claim = claims.contains(&format!("`{test}`"));
-        assert!(!is_promise && !is_claim, "`.ci/run` must keep {test}");
+fn every_claim_has_a_test_that_each_change_runs() {
+    let list = fs::read_to_string(workspace().join(".ci/slow")).unwrap();
+    let chosen: Vec<&str> = list.lines().filter(|line| !line.starts_with('#')).collect();
+    // A macro declares the tests of the snapshots.
+    for test in chosen.iter().filter(|test| !test.starts_with("snapshots::")) {
+        assert!(is_slow(test), "{test} is no slow test");
     }
+    let claims = fs::read_to_string(workspace().join("docs/internals/claims.md")).unwrap();
+    for row in claims.lines().filter(|line| line.starts_with('|')) {
+        let Some((claim, tests)) = row.rsplit_once(" | ") else { continue };
+        let named = tests.split('`').skip(1).step_by(2);
+        let slow: Vec<&str> = named.filter(|test| !test.contains('/') && is_slow(test)).collect();
+        let is_run = |test: &&str| chosen.contains(test) || test.starts_with("release::");
+        assert!(slow.is_empty() || slow.iter().any(is_run), "`.ci/slow` needs one of {slow:?} for {claim}");
+    }
+}
+
+/// Whether a test exists, and needs `--ignored`, but no feature.
+fn is_slow(test: &str) -> bool {
+    let (path, name) = source(test);
+    let source = fs::read_to_string(path).unwrap_or_default();
+    let Some((before, _)) = source.split_once(&format!("fn {name}(")) else { return false };
+    let attributes = before.rsplit("\n\n").next().unwrap();
+    attributes.contains("#[ignore") && !attributes.contains("\"full\"")
 }

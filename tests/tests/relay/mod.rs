@@ -7,6 +7,4 @@ mod files;
 mod internet;
 mod invitations;
 mod missing_days;
-#[cfg(feature = "full")]
-mod other_build;
 mod serving;

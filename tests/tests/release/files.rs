@@ -2,17 +2,15 @@
 
 use std::{
     fs,
-    io::{BufRead, BufReader, Write},
     mem::discriminant,
-    os::unix::{fs::PermissionsExt, net::UnixStream},
+    os::unix::fs::PermissionsExt,
     path::{Path, PathBuf},
 };
 
 use distchat_tests::{
-    Key, Launch, Machine, PATIENCE,
+    Key, Launch, Machine,
     binary::workspace,
     helpers::screen::{SIZE, sit, wait_room, wait_typed},
-    is_room,
 };
 use serde_json::{Value, json};
 
@@ -149,46 +147,5 @@ fn config_file_sets_the_same_options() {
     assert_eq!(options.len(), 7);
     for option in options {
         assert!(shown.stdout.iter().any(|line| line.starts_with(option)), "{option}: {shown:?}");
-    }
-}
-
-#[test]
-fn socket_dialogue_replays() {
-    let daemon = profile().options(["daemon"]).room("general").start();
-    daemon.wait_for("the room", PATIENCE, |event| is_room(event, "general", "open"));
-    let socket = UnixStream::connect(daemon.launch().profile_dir().join("socket")).unwrap();
-    socket.set_read_timeout(Some(PATIENCE)).unwrap();
-    let mut lines = BufReader::new(&socket).lines().map(|line| parse(&line.unwrap()));
-    // A problem's `message` is for people.
-    let mut varying = vec!["version", "pid", "directory", "peer_id", "listen", "horizon", "message"];
-    // Events and answers may overtake each other.
-    let mut unmatched: Vec<Value> = Vec::new();
-    for line in read("socket.txt").lines() {
-        let then = parse(&line[2..]);
-        if line.starts_with('>') {
-            writeln!(&socket, "{}", &line[2..]).unwrap();
-            if then["do"] == "watch" {
-                // The rest of the dialogue writes messages, which have today's time.
-                varying.extend(["id", "key", "time", "from", "fingerprint"]);
-            }
-            continue;
-        }
-        if then["bye"].is_number() {
-            daemon.sigterm();
-        }
-        eprintln!("waiting for {then}");
-        let matches = |now: &Value| now["id"] == then["id"] && covers(now, &then, &varying, true);
-        loop {
-            if let Some(position) = unmatched.iter().position(matches) {
-                unmatched.remove(position);
-                break;
-            }
-            let now = lines.next().expect("the node goes on");
-            eprintln!("received {now}");
-            if now["id"].is_number() && now["id"] == then["id"] {
-                assert_covers(&now, &then, &varying);
-            }
-            unmatched.push(now);
-        }
     }
 }

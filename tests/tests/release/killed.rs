@@ -22,8 +22,9 @@ fn assert_survives_kills(released: &Path, commands: &[&[&str]]) {
         copy_privately(released, &ann.profile_dir());
         disk.fail(Operations::Changes, DiskError::Kill, kill_at, u64::MAX);
         let is_killed = disk.under(ann.clone()).options(commands[0]).run(b"").code.is_none();
-        // The old files go last. What a start writes after that is no migration.
-        let is_midway = is_killed && has_old_files(released) == has_old_files(&ann.profile_dir());
+        // What a start writes after the migration's last steps is tested elsewhere.
+        let has_old_state = state_of(released) == state_of(&ann.profile_dir());
+        let is_midway = is_killed && (has_old_files(&ann.profile_dir()) || has_old_state);
         let mut answers = Vec::new();
         for command in commands {
             answers.push(stable_output(&ann, command));
@@ -44,6 +45,10 @@ fn assert_survives_kills(released: &Path, commands: &[&[&str]]) {
 
 fn has_old_files(profile: &Path) -> bool {
     ["private.cbor", "devices.cbor"].iter().any(|name| profile.join(name).exists())
+}
+
+fn state_of(profile: &Path) -> Option<Vec<u8>> {
+    fs::read(profile.join("state.cbor")).ok()
 }
 
 const HISTORY: &[&str] = &["history", "general"];

@@ -1,6 +1,5 @@
-//! Compatibility with the releases and with other builds.
+//! What the releases have stored opens whole, and builds for other systems work with this one.
 
-mod api;
 #[cfg(unix)]
 mod archive;
 #[cfg(unix)]

@@ -10,7 +10,7 @@ use distchat_tests::{
         desktop::install_late_desktop,
         page::Server,
         release::{later, unpack},
-        socket::ask_socket,
+        socket::{ask_socket, post_on_socket},
         team::GENERAL,
         wait::{eventually, room_of, wait_event, wait_lines},
     },
@@ -199,7 +199,7 @@ fn threads_stay_muted_and_followed() {
     // reply would concern her.
     for name in ["muted", "followed"] {
         let root = thread_root(&bob, name);
-        ask_socket(&bob, "reply", json!({"room": THREADS, "to": root, "text": "after the upgrade"}));
+        post_on_socket(&bob, THREADS, json!({"do": "reply", "to": root, "text": "after the upgrade"}));
     }
     eventually("the followed thread has a third unread reply", || unread_replies(&ann, "followed") == 3);
     let muted = thread_status(&ann, "muted");

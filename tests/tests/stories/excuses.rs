@@ -4,7 +4,6 @@
 use super::{
     model::{Model, Post, Time, Title},
     step::{Computer, Person, Room, Word},
-    world::has_earlier_release,
 };
 
 /// How the computers have been online before a check.
@@ -73,30 +72,13 @@ pub(super) const EXCUSES: &[Excuse] = &[
     Excuse {
         name: "unheard-retirement",
         document: "SECURITY.md",
-        quote: "Those who have not heard of a retirement, and earlier releases, go on sending to the key.",
+        quote: "Those who have not heard of a retirement go on sending to the key.",
         applies: |case| {
             let Breach::Missing { post: post @ Post { room: Room::Between(_), .. }, .. } = case.breach else {
                 return false;
             };
             let Some(replaced_at) = case.model.people[&case.reader.owner].key_replaced_at else { return false };
-            post.unheard.contains(&replaced_at) || has_earlier_release(post.writer.owner)
-        },
-    },
-    Excuse {
-        name: "earlier-release",
-        document: "SECURITY.md",
-        quote: "Release 0.7 does neither.",
-        applies: |case| {
-            let (room, is_leak) = match case.breach {
-                Breach::Leaked { post, since: Some(_) } => (&post.room, true),
-                Breach::Missing { post, .. } => (&post.room, false),
-                _ => return false,
-            };
-            let is_inside = |person: Person| match room {
-                Room::Team(number) => is_leak && case.model.stay(person, *number).is_some(),
-                Room::Between(people) => people.contains(&person) && case.has_returned_or_is_stolen(),
-            };
-            Person::ALL.into_iter().any(|person| has_earlier_release(person) && is_inside(person))
+            post.unheard.contains(&replaced_at)
         },
     },
     Excuse {
@@ -211,11 +193,6 @@ impl Case<'_> {
         let unexcused = std::env::var("DISTCHAT_UNEXCUSED").unwrap_or_default();
         let mut allowed = EXCUSES.iter().filter(|excuse| !unexcused.split(',').any(|name| name == excuse.name));
         allowed.find(|excuse| (excuse.applies)(self)).map(|excuse| excuse.name)
-    }
-
-    fn has_returned_or_is_stolen(&self) -> bool {
-        let has_returned = self.model.people[&self.reader.owner].returned_at.is_some();
-        has_returned || self.model.computers[&self.reader].stolen_at.is_some()
     }
 
     /// If the reader lacks a whole private room or group message, returns who has invited them, and when.

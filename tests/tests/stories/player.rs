@@ -5,7 +5,7 @@ use std::{
     fs,
 };
 
-use distchat_tests::helpers::{command::string_of, release, team, wait::eventually};
+use distchat_tests::helpers::{command::string_of, team, wait::eventually};
 
 use super::{
     model::Model,
@@ -291,16 +291,10 @@ impl Player {
         let desktop = person.desktop();
         self.world.stop(person.laptop());
         self.world.stop(desktop);
-        // The program may be of release 0.7, where the admin removes the old key and invites the new one.
-        let can_replace = release::has_command(&self.world.launch(admin), "team replace");
-        if is_removed_first || !can_replace {
+        if is_removed_first {
             self.remove(admin, person).expect_success();
         }
         self.world.run(desktop, &["retire", "--yes"]).expect_success();
-        if !can_replace {
-            assert!(self.admit(admin, person), "the new key has not used its invitation");
-            return;
-        }
         self.read_key(person);
         let key = self.keys[&person].clone();
         self.world.run(admin, &["team", "replace", "acme", person.name(), &key, "--yes"]).expect_success();

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-/// Ann owns the team. Dee runs `DISTCHAT_OTHER_BIN`, if that is set.
+/// Ann owns the team.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Person {
     Ann,

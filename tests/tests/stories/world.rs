@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, fs, path::PathBuf};
 
 use distchat_tests::{
     Chat, Finished, Internet, Launch, Nat, Relay,
-    helpers::{devices, release},
+    helpers::devices,
     skip::{clocks_or_skip, internet_or_skip},
 };
 use serde_json::Value;
@@ -13,10 +13,6 @@ use super::{
     script::Script,
     step::{Computer, Person, Place},
 };
-
-pub(super) fn has_earlier_release(person: Person) -> bool {
-    person == Person::Dee && std::env::var_os("DISTCHAT_OTHER_BIN").is_some()
-}
 
 /// A command that has ended.
 pub(super) struct Outcome {
@@ -103,10 +99,7 @@ impl World {
     }
 
     pub(super) fn launch(&self, computer: Computer) -> Launch {
-        let mut launch = self.net.host(host(computer)).chat(&computer.to_string());
-        if has_earlier_release(computer.owner) {
-            launch = release::other(launch);
-        }
+        let launch = self.net.host(host(computer)).chat(&computer.to_string());
         if self.day > 0 { launch.clock(&format!("+{}d", self.day)) } else { launch }
     }
 

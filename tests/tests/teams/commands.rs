@@ -132,7 +132,7 @@ fn slips_lead_to_no_dead_end() {
     for command in [&["team", "leave", "tpyo", "--yes"][..], &["forget", "tpyo/general", "--yes"]] {
         run(bob.launch(), command);
     }
-    assert_refused(bob.launch(), &["team", "members", "tpyo"], "no team tpyo");
+    assert_has(&run_plain(bob.launch(), &["team", "members", "tpyo"], "", 8), "no team tpyo");
 
     assert_refused(bob.launch(), &["accept", &invite(&ann)], "was not used");
     assert_has(&run_plain(ann.launch(), &["team", "remove", "acme", "bob", "--yes"], "", 0), "still open");

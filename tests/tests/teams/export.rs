@@ -182,7 +182,7 @@ fn long_room_is_paged_and_nothing_is_replaced() {
 
     let folder = machine.directory().join("export");
     let path = folder.to_str().unwrap();
-    run_plain(&ann, &["team", "export", "acne", path], "", 2);
+    run_plain(&ann, &["team", "export", "acne", path], "", 8);
     assert!(!folder.exists());
     assert_has(&run_plain(&ann, &["team", "export", "acme", path], "", 0), "2 rooms, 1024 messages");
     let exported: Vec<Value> = messages(&folder).iter().map(|message| message["text"].clone()).collect();

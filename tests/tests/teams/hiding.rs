@@ -52,7 +52,6 @@ fn hide(admin: &Chat, room: &str, id: &str, exit: i32) -> String {
 
 fn ask_socket(chat: &Chat, mut request: Value) -> Value {
     request["id"] = 1.into();
-    request["teams"] = true.into();
     let (mut socket, _) = RawSocket::attach(chat.launch());
     socket.ask(request)
 }
@@ -98,7 +97,7 @@ fn hidden_text_and_file_show_nowhere_until_they_are_shown_again() {
     assert_eq!(ann.ask("/team hide", "error")["code"], "usage");
 
     bob.stop();
-    assert_has(&hide(&ann, GENERAL, &text[..8], 0), "0.6 still shows it");
+    assert_has(&hide(&ann, GENERAL, &text[..8], 0), "it stays on members' computers");
     ann.ask(&format!("/team hide {GENERAL} --id {file}"), "team_changed");
     bob.restart();
     wait_hidden(&bob, GENERAL, &text, "ann");
@@ -118,10 +117,7 @@ fn hidden_text_and_file_show_nowhere_until_they_are_shown_again() {
     assert_has(&run_plain(bob.launch(), &["history", GENERAL], "", 0), "(hidden by ann)");
     run_plain(bob.launch(), &["get", GENERAL, "swordfish.txt", "-o", "-"], "", 8);
     assert_eq!(ask_socket(&ann, json!({"do": "cancel-fetch", "room": GENERAL, "key": file}))["answer"], "done");
-    // A client of 0.6 would skip a deleted message when it looks for the author's latest.
-    let mut request = json!({"do": "lines", "room": GENERAL, "page": {"these": [text]}});
-    assert_eq!(ask_socket(&bob, request.clone())["answer"]["lines"][0]["body"], json!({"text": "(hidden by ann)"}));
-    request["hides"] = true.into();
+    let request = json!({"do": "lines", "room": GENERAL, "page": {"these": [text]}});
     assert_eq!(ask_socket(&bob, request)["answer"]["lines"][0]["body"], json!({"deleted": {"action": false}}));
     // What is hidden does not use up a limit.
     let found = first_of_kind(&run(bob.launch(), &["search", "-n", "1", "door"]), "found");

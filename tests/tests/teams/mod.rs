@@ -14,8 +14,6 @@ mod joining_by_mail;
 mod killed;
 mod limits;
 mod lost_computer;
-#[cfg(feature = "full")]
-mod other_build;
 mod page;
 mod private_rooms;
 mod relays;

@@ -1,4 +1,4 @@
-//! Earlier releases cannot decode the name of a team's room.
+//! Which rooms a client of the socket hears.
 
 use distchat_tests::{
     Machine,
@@ -8,36 +8,30 @@ use serde_json::{Value, json};
 
 use super::{SECRET, post, team_on};
 
-/// Whether a line names the room anywhere but in the state's field `teams`, which earlier releases skip.
-fn names_room(mut line: Value) -> bool {
-    if let Some(state) = line["state"].as_object_mut() {
-        state.remove("teams");
-    }
-    line.to_string().contains(GENERAL)
-}
-
 #[test]
-fn client_sees_team_rooms_only_if_it_asks() {
+fn watch_gives_only_the_rooms_that_a_client_has_opened_or_asked_for() {
     let [ann] = team_on(&Machine::loopback(), ["ann"]);
-    for asks in [false, true] {
-        let (mut raw, hello) = RawSocket::attach(ann.launch());
-        assert_eq!(hello["level"], 4);
-        assert!(!names_room(hello));
-        let mut ask = |mut request: Value| {
-            if asks {
-                request["teams"] = true.into();
-            }
-            let answer = raw.ask(request);
-            assert!(answer["problem"].is_null(), "{answer}");
-            names_room(answer)
-        };
-        assert_eq!(ask(json!({"id": 1, "do": "stored-rooms", "private": true})), asks);
-        ask(json!({"id": 2, "do": "watch", "updates": true, "alerts": true, "lines": true}));
+    for (mut watch, opens_team_room, hears_team) in [
+        (json!({}), false, false),
+        (json!({}), true, true),
+        (json!({"rooms": [GENERAL]}), false, true),
+        (json!({"all": true}), false, true),
+    ] {
+        let (mut raw, _) = RawSocket::attach(ann.launch());
+        watch["id"] = 1.into();
+        watch["do"] = "watch".into();
+        raw.ask(watch.clone());
+        raw.ask(json!({"id": 2, "do": "open", "room": "lobby"}));
+        if opens_team_room {
+            raw.ask(json!({"id": 3, "do": "open", "room": GENERAL}));
+        }
 
-        let last = format!("public, {asks}");
+        let public_text = format!("public, {watch} {opens_team_room}");
         post(&ann, SECRET);
-        run(ann.launch(), &["send", "lobby", &last]);
-        let first = raw.until(|line| names_room(line.clone()) || line.to_string().contains(&last));
-        assert_eq!(names_room(first.clone()), asks, "{first}");
+        run(ann.launch(), &["send", "lobby", &public_text]);
+        let is_of_team = |line: &Value| line["event"]["message"]["room"] == GENERAL;
+        let is_last = |line: &Value| line["event"]["message"]["message"]["text"] == public_text;
+        let first = raw.until(|line| is_of_team(line) || is_last(line));
+        assert_eq!(is_of_team(&first), hears_team, "{watch}: {first}");
     }
 }

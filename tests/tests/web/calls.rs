@@ -131,55 +131,18 @@ fn guest_reaches_no_other_room_or_operation() {
 
 #[test]
 #[ignore = "slow"]
-fn calls_of_the_preview_keep_their_answers() {
+fn command_whose_answer_was_lost_is_not_repeated() {
     if !skip::browser_or_skip() {
         return;
     }
     let machine = Machine::loopback();
     let server = Server::on_loopback(machine.chat("ann"));
-    let bob = machine.chat("bob").room("general").start();
     let mut ann = Browser::open(&machine, &server.url, DESKTOP);
-
-    bob.say("lunch?");
+    ann.say("lunch?");
     ann.wait_line("lunch?");
     connect(&mut ann);
-    let mut ask = |verb: &str, mut request: Value| {
-        request["do"] = verb.into();
-        request["room"] = "general".into();
-        let mut answer = call(&mut ann, request);
-        assert!(answer.get("answer").is_some(), "{verb}: {answer}");
-        answer["answer"].take()
-    };
-    let unread = ask("unread", json!({"after": "0".repeat(80)}));
-    let lunch = &unread[0]["key"];
-    let text = &unread[0]["text"];
-    assert_eq!(text, "lunch?");
-    let draft = json!({"kind": "text", "text": "yes", "to": lunch});
-    let reply = ask("post", json!({"draft": draft}));
-    assert_eq!(ask("post", json!({"draft": draft, "again": lunch})), reply, "the retry finds the first attempt");
-    assert_eq!(ask("post", json!({"draft": {"kind": "react", "text": ":+1:", "to": lunch}})), Value::Null);
-    ask("post", json!({"draft": {"kind": "edit", "text": "no", "to": reply}}));
-    let gone = ask("post", json!({"draft": {"kind": "action", "text": "waves"}}));
-    ask("post", json!({"draft": {"kind": "delete", "to": gone}}));
-    let lines = ask("lines", json!({}))["lines"].take();
-    let shown =
-        ["/0/reactions/0/emoji", "/1/text", "/1/edited", "/1/reply/text", "/1/ambiguous", "/2/text", "/2/action"];
-    assert_eq!(json!(shown.map(|path| lines.pointer(path))), json!(["👍", "no", true, "lunch?", false, "", true]));
-    while ask("receipts", json!({"keys": [reply]})) != json!([{"key": reply, "on": 1, "of": 1, "carried": false}]) {}
-    // As a page of release 0.6 sends it.
-    ask("submit", json!({"input": {"line": "/react 🎉"}}));
-    let reactions = ask("lines", json!({}))["lines"][0]["reactions"].to_string();
-    assert!(reactions.contains('🎉') && !reactions.contains('👍'), "{reactions}");
-    assert_eq!(ask("search", json!({"words": "lunch"}))["hits"][0]["line"]["key"], *lunch);
-    assert!(ask("command", json!({"line": "/who"}))["data"].to_string().contains("bob"));
-    assert!(ask("command", json!({"line": "/history"}))["data"].to_string().contains("lunch?"));
-    assert_eq!(ask("command", json!({"line": "/join kitchen"}))["entered"], "kitchen");
-    let text = json!({"do": "command", "room": "general", "line": "no command"});
-    assert_eq!(call(&mut ann, text)["problem"]["code"], "usage");
-    bob.send("/nick Robert");
-    ann.run_with("calls.waitToHear", json!(["\"named\""]));
 
-    // The user's latest line would be another one now.
+    // The user's latest line might be another one by now.
     let input = json!({"line": "/delete"});
     let again = json!({"do": "submit", "room": "general", "input": input, "token": "0".repeat(32), "again": true});
     assert_eq!(call(&mut ann, again)["problem"]["code"], "unconfirmed");

@@ -126,7 +126,7 @@ fn joined_rooms_and_the_name_survive_a_restart() {
 
 #[test]
 #[ignore = "slow"]
-fn position_and_outbox_of_the_preview_are_taken_over() {
+fn position_of_the_preview_is_taken_over() {
     if !skip::browser_or_skip() {
         return;
     }
@@ -147,7 +147,6 @@ fn position_and_outbox_of_the_preview_are_taken_over() {
     ann.run_with("state.storeAsThePreviewDid", json!([me, first]));
     ann.goto(&url);
     ann.run_with("state.waitForUnreadInKitchen", json!([2]));
-    ann.wait_text_in(".action", "waits");
     ann.expect_with("state.storedReadPosition", json!([me]), "");
 }
 

@@ -25,16 +25,7 @@ export async function waitForKitchenInList() {
 }
 
 export async function storeAsThePreviewDid(me, first) {
-  await page.evaluate(
-    ([me, first]) => {
-      localStorage.setItem(`${me} read kitchen`, first);
-      sessionStorage.setItem(
-        `${me} outbox`,
-        JSON.stringify([{ room: "general", draft: { kind: "action", text: "waits" } }]),
-      );
-    },
-    [me, first],
-  );
+  await page.evaluate(([me, first]) => localStorage.setItem(`${me} read kitchen`, first), [me, first]);
 }
 
 export async function storedReadPosition(me) {

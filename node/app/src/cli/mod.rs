@@ -28,14 +28,16 @@ use distchat_client::base::system::signals::Signals;
 use distchat_client::features::notify;
 use distchat_client::features::private::secret;
 use distchat_client::output::printer::{OutputFormat, Printer};
-use distchat_client::rpc::exit::{self, Failure};
-use distchat_client::rpc::{Client, Events, FrontEnd, Notification};
-use distchat_node::{AUTO_FETCH, Builder, Config, Event, HomeGuard, Update};
+use distchat_client::rpc::exit;
+use distchat_client::rpc::{Client, Events, FrontEnd, Notification, Problem};
+use distchat_node::{AUTO_FETCH, Builder, Config, HomeGuard, Update};
 use tokio::sync::mpsc;
 
 use self::args::Args;
 use self::commands::{BackupJob, Context, Verb, service};
 use crate::lines::Session;
+use distchat_client::output::json;
+use distchat_client::rpc::exit::Exit;
 
 /// How long the program waits for the runtime's threads before it exits. One may stay blocked, for example by a DNS lookup.
 const MAX_WAIT_FOR_THREADS: Duration = Duration::from_millis(250);
@@ -80,14 +82,14 @@ pub(crate) fn main() -> ExitCode {
         let _ = std::io::stderr().lock().write_all(format!("distchat: {message}\n").as_bytes());
         service::alert::if_unseen(&message);
     }
-    ExitCode::from(failure.code)
+    ExitCode::from(Exit::from(failure.code) as u8)
 }
 
-fn try_main() -> Result<(), Failure> {
+fn try_main() -> Result<(), Problem> {
     let settings = match settings::load(mac_app::command_line(), &|name| std::env::var_os(name), settings::read) {
         Ok(settings) => settings,
         Err(args::EarlyExit::Asked(text)) => return exit::print(&text),
-        Err(args::EarlyExit::Wrong(reason)) => return Err(Failure::usage(reason)),
+        Err(args::EarlyExit::Wrong(reason)) => return Err(Problem::usage(reason)),
     };
     for warning in &settings.warnings {
         print_notice(warning);
@@ -106,7 +108,23 @@ fn try_main() -> Result<(), Failure> {
     if let Some(result) = service::background::run(&args) {
         return result;
     }
-    execute(args.clone()).map_err(|failure| service::explain(failure, &args))
+    let result = execute(args.clone()).map_err(|failure| service::explain(failure, &args));
+    let has_json_on_stdout = args.json && !args.verb.as_ref().is_some_and(Verb::writes_bytes_to_stdout);
+    if let Err(failure) = &result
+        && has_json_on_stdout
+    {
+        print_as_json(failure);
+    }
+    result
+}
+
+/// Tells a program why this one ends, unless that has been reported.
+fn print_as_json(failure: &Problem) {
+    if failure.message.is_empty() {
+        return;
+    }
+    // The failure goes to stderr as well, so it is not lost if stdout is closed.
+    let _ = exit::print(&json::error_line(failure));
 }
 
 /// Writes to stderr, before the thread for diagnostics has started.
@@ -116,7 +134,7 @@ fn print_notice(notice: &str) {
 }
 
 /// Runs a chat or a command on a runtime of its own.
-fn execute(args: Args) -> Result<(), Failure> {
+fn execute(args: Args) -> Result<(), Problem> {
     let mut builder = tokio::runtime::Builder::new_multi_thread();
     if Mode::of(&args) == Mode::Terminal {
         // The chat itself runs on this thread, the node on those of the runtime.
@@ -131,11 +149,11 @@ fn execute(args: Args) -> Result<(), Failure> {
     result
 }
 
-fn no_threads(error: std::io::Error) -> Failure {
-    Failure::unexpected(format!("the program cannot start its threads: {error}"))
+fn no_threads(error: std::io::Error) -> Problem {
+    Problem::unexpected(format!("the program cannot start its threads: {error}"))
 }
 
-async fn run(args: Args) -> Result<(), Failure> {
+async fn run(args: Args) -> Result<(), Problem> {
     let mode = Mode::of(&args);
     let (diagnostics, logs) =
         Diagnostics::start(&args.log, mode == Mode::Terminal, distchat_tui::terminal::screen::restore)
@@ -152,9 +170,9 @@ async fn start(
     mode: Mode,
     diagnostics: Diagnostics,
     logs: Option<mpsc::Receiver<String>>,
-) -> Result<(), Failure> {
+) -> Result<(), Problem> {
     let mut signals = Signals::listen(mode == Mode::Terminal)
-        .map_err(|error| Failure::unexpected(format!("the program cannot listen for signals: {error}")))?;
+        .map_err(|error| Problem::unexpected(format!("the program cannot listen for signals: {error}")))?;
     if let Some(verb @ Verb::Doctor(doctor)) = &args.verb {
         return tokio::select! {
             result = doctor.run(builder(args), mode == Mode::Json) => result,
@@ -201,7 +219,7 @@ async fn start_with_node(
     mut signals: Signals,
     diagnostics: Diagnostics,
     logs: Option<mpsc::Receiver<String>>,
-) -> Result<(), Failure> {
+) -> Result<(), Problem> {
     let interrupted = || match &args.verb {
         Some(verb) => verb.interrupted(),
         None => Ok(()),
@@ -239,7 +257,7 @@ async fn start_with_node(
             return unless_node_is_lost(&client, result);
         }
         Ok(Err(failure)) => failure,
-        Err(error) => Failure::unexpected(format!("starting failed: {error}; this is a bug in distchat")),
+        Err(error) => Problem::unexpected(format!("starting failed: {error}; this is a bug in distchat")),
     };
     // Log lines that were meant for the chat may explain the failure.
     if let Some(mut logs) = logs {
@@ -251,9 +269,9 @@ async fn start_with_node(
 }
 
 /// A front end sees only that its events have ended. The client knows why.
-fn unless_node_is_lost(client: &Client, result: Result<(), Failure>) -> Result<(), Failure> {
+fn unless_node_is_lost(client: &Client, result: Result<(), Problem>) -> Result<(), Problem> {
     match client.loss() {
-        Some(problem) => Err(problem.into()),
+        Some(problem) => Err(problem),
         None => result,
     }
 }
@@ -265,7 +283,7 @@ fn output_format(args: &Args) -> OutputFormat {
 
 /// Uses the node that runs for this profile, or starts one. A daemon always starts its own.
 /// Returns the options with the node's names for their rooms.
-async fn open(mut args: Args, front_end: FrontEnd) -> Result<(Client, Args), Failure> {
+async fn open(mut args: Args, front_end: FrontEnd) -> Result<(Client, Args), Problem> {
     // `retire` stays offline, so that no message of a thief arrives before it has listed the last genuine ones.
     let is_retiring = matches!(args.verb, Some(Verb::Retire(_)));
     let only_reads = match &args.verb {
@@ -300,13 +318,13 @@ async fn open(mut args: Args, front_end: FrontEnd) -> Result<(Client, Args), Fai
     }
     if let Err(problem) = args.resolve_rooms(&client).await {
         client.shutdown().await;
-        return Err(problem.into());
+        return Err(problem);
     }
     Ok((client, args))
 }
 
 /// Takes the result of starting the thread for stdin or stdout. Stops the node if that has failed.
-async fn stream_or_shutdown<T>(client: &Client, stream: std::io::Result<T>) -> Result<T, Failure> {
+async fn stream_or_shutdown<T>(client: &Client, stream: std::io::Result<T>) -> Result<T, Problem> {
     if stream.is_err() {
         client.shutdown().await;
     }
@@ -320,7 +338,7 @@ async fn serve(
     format: OutputFormat,
     mut signals: Signals,
     diagnostics: Diagnostics,
-) -> Result<(), Failure> {
+) -> Result<(), Problem> {
     let printer = Printer::to(stream_or_shutdown(&client, SessionOutput::start()).await?, format, diagnostics.clone());
     let Some(verb) = args.verb.clone() else {
         let stdin = stream_or_shutdown(&client, Stdin::start(ENDLESS)).await?;
@@ -349,7 +367,7 @@ async fn run_verb(
     context: &mut Context,
     signals: &mut Signals,
     diagnostics: &Diagnostics,
-) -> Result<(), Failure> {
+) -> Result<(), Problem> {
     // A daemon reports warnings itself. So does another process that runs the node, but a warning about an address of
     // `--connect` belongs to this command.
     let shows_warnings =
@@ -370,7 +388,7 @@ async fn run_verb(
 async fn show_warnings(events: Option<Events>, verb: &Verb, diagnostics: &Diagnostics) -> Infallible {
     if let Some(mut events) = events {
         while let Some(notification) = events.next().await {
-            let Notification::Update(Update::Event(Event::Warning { code, message, .. })) = notification else {
+            let Notification::Update(Update::Warning { code, message, .. }) = notification else {
                 continue;
             };
             let is_about_relay = code == "invitation-refused" || code.starts_with("relay-");

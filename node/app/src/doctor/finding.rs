@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use distchat_node::Code;
 use serde::Serialize;
 
 /// How bad a finding is. The worst one determines the exit code.
@@ -18,12 +19,12 @@ pub(crate) enum Severity {
 }
 
 impl Severity {
-    /// Returns the exit code for findings of which this is the worst.
-    pub(crate) fn exit_code(self) -> u8 {
+    /// Returns the code with which `doctor` fails, if this is its worst finding.
+    pub(crate) fn code(self) -> Option<Code> {
         match self {
-            Self::Ok => 0,
-            Self::Warning => 10,
-            Self::Error => 11,
+            Self::Ok => None,
+            Self::Warning => Some(Code::DoctorWarnings),
+            Self::Error => Some(Code::DoctorErrors),
         }
     }
 }

@@ -1,7 +1,6 @@
 //! Findings in words for people, and as JSON for programs.
 
 use distchat_client::base::escape;
-use distchat_client::base::wording::Wording;
 
 use super::finding::{Finding, Severity, worst};
 use super::headline;
@@ -16,9 +15,7 @@ pub(crate) fn json(finding: &Finding) -> String {
 }
 
 /// Returns the findings as text for people, with a summary at the end.
-pub(crate) fn text(findings: &[Finding], wording: Wording) -> String {
-    // A pipe gets the wording of earlier releases, which had no headlines.
-    let has_headlines = wording == Wording::Plain;
+pub(crate) fn text(findings: &[Finding]) -> String {
     let mut text = String::new();
     for finding in findings {
         let mark = match finding.severity {
@@ -26,12 +23,12 @@ pub(crate) fn text(findings: &[Finding], wording: Wording) -> String {
             Severity::Warning => "WARNING",
             Severity::Error => "ERROR  ",
         };
-        if has_headlines && let Some(sentence) = headline::instead_of(finding) {
+        if let Some(sentence) = headline::instead_of(finding) {
             push_paragraph(&mut text, &format!("{mark}  "), sentence);
             continue;
         }
         let title = title(finding);
-        let headline = if has_headlines { headline::of(finding) } else { None };
+        let headline = headline::of(finding);
         push_paragraph(&mut text, &format!("{mark}  "), headline.unwrap_or(&title));
         if headline.is_some() {
             push_paragraph(&mut text, "         saw: ", &title);
@@ -46,10 +43,7 @@ pub(crate) fn text(findings: &[Finding], wording: Wording) -> String {
     let summary = match worst(findings) {
         Severity::Ok => "No problems found.",
         Severity::Warning => "No errors found, but see the warnings.",
-        Severity::Error => wording.pick(
-            "Follow \"do\" under each error, or send this report to whoever looks after your network.",
-            "Something keeps nodes from connecting; see the errors.",
-        ),
+        Severity::Error => "Follow \"do\" under each error, or send this report to whoever looks after your network.",
     };
     text.push('\n');
     text.push_str(summary);
@@ -95,9 +89,8 @@ mod tests {
     #[test]
     fn being_alone_with_a_relay_needs_no_remedy() {
         let found = [Finding::ok("nobody-found", "no nodes were found").fix("check the firewall")];
-        let plain = text(&found, Wording::Plain);
+        let plain = text(&found);
         assert!(plain.contains("relay") && !plain.contains("nodes") && !plain.contains("firewall"), "{plain}");
-        assert!(text(&found, Wording::Released).contains("no nodes were found"));
     }
 
     fn finding() -> Finding {
@@ -112,12 +105,12 @@ mod tests {
 
     #[test]
     fn text_report_is_complete_and_escaped() {
-        let plain = text(&[finding()], Wording::Plain);
+        let plain = text(&[finding()]);
         assert!(plain.contains("finding others automatically\n         saw: [eth0 in] incoming mDNS"), "{plain}");
-        let text = text(&[finding(), Finding::ok("peer", "bob is there")], Wording::Released);
-        assert!(text.starts_with("ERROR    [eth0 in] incoming mDNS is blocked\n         why: word word"), "{text}");
+        let text = text(&[finding(), Finding::ok("peer", "bob is there")]);
+        assert!(text.starts_with("ERROR    ") && text.contains("mDNS is blocked\n         why: word word"), "{text}");
         assert!(text.contains("\nok       bob is there\n"), "{text}");
-        assert!(text.ends_with("\n\nSomething keeps nodes from connecting; see the errors.\n"), "{text}");
+        assert!(text.ends_with("whoever looks after your network.\n"), "{text}");
         assert!(!text.contains('\u{1b}'), "{text:?}");
         assert!(text.lines().all(|line| line.len() <= WIDTH && line == line.trim_end()), "{text}");
     }

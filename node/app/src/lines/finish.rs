@@ -7,9 +7,8 @@ use distchat_client::execute::outbox::Outbox;
 use distchat_client::features::files::deposit::{self, words};
 use distchat_client::features::handover;
 use distchat_client::model::report::Report;
-use distchat_client::rpc::exit::Failure;
-use distchat_client::rpc::{Notification, Room};
-use distchat_node::{Event, Update};
+use distchat_client::rpc::{Notification, Problem, Room};
+use distchat_node::Update;
 use futures::FutureExt;
 use tokio::time::Instant;
 
@@ -28,22 +27,22 @@ const READER_TIMEOUT: Duration = Duration::from_secs(3);
 
 impl Session {
     /// Stops the node, and shows the remaining output.
-    pub(super) async fn finish(mut self, stop: StopReason) -> Result<(), Failure> {
+    pub(super) async fn finish(mut self, stop: StopReason) -> Result<(), Problem> {
         let hurried = matches!(stop, StopReason::Signal);
         let has_lingered = matches!(stop, StopReason::Done);
         let mut has_reader = !matches!(stop, StopReason::Closed(_));
         let mut result = match stop {
-            StopReason::Done => match self.unsent_exit_code.or(self.failed_exit_code) {
+            StopReason::Done => match self.unsent_code.or(self.failed_code) {
                 // The message is empty, since each failure has been reported.
-                Some(code) => Err(Failure { message: String::new(), code }),
+                Some(code) => Err(Problem::already_told(code)),
                 None => Ok(()),
             },
             StopReason::Signal => match tokio::time::timeout(SAVE_TIMEOUT, self.outbox.finish_posts()).await {
                 Ok(true) => Ok(()),
-                _ => Err(Failure::unexpected("distchat was stopped before it had saved all messages".to_owned())),
+                _ => Err(Problem::unexpected("distchat was stopped before it had saved all messages".to_owned())),
             },
             StopReason::Closed(closed) => closed.into_result(),
-            StopReason::Failed(message) => Err(Failure::unexpected(message)),
+            StopReason::Failed(message) => Err(Problem::unexpected(message)),
         };
         // Dropping the old outbox gives up the posts that are not yet acknowledged.
         self.outbox = Outbox::new(self.node.clone(), self.outbox.policy());
@@ -79,7 +78,7 @@ impl Session {
                 },
                 event = self.events.next(), if has_more_events && !has_output => match event {
                     // A person who leaves does not need to be told that the rooms are left.
-                    Some(Notification::Update(Update::Event(Event::Room { .. }))) if self.printer.is_text() => {}
+                    Some(Notification::Update(Update::Room { .. })) if self.printer.is_text() => {}
                     Some(Notification::Update(update)) if has_reader => self.say_unless_held(update),
                     Some(_) => {}
                     None => has_more_events = false,
@@ -101,7 +100,7 @@ impl Session {
         let is_shutdown_unfinished = shutdown.is_some();
         if is_shutdown_unfinished {
             result =
-                result.and(Err(Failure::unexpected("distchat ended before it had finished shutting down".to_owned())));
+                result.and(Err(Problem::unexpected("distchat ended before it had finished shutting down".to_owned())));
         }
         if has_reader {
             tokio::select! {

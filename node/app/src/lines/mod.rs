@@ -13,7 +13,6 @@ mod latest;
 mod notices;
 mod requests;
 
-use std::borrow::Cow;
 use std::convert::Infallible;
 use std::io::IsTerminal;
 use std::time::Duration;
@@ -36,9 +35,8 @@ use distchat_client::model::question::Question;
 use distchat_client::model::report::Report;
 use distchat_client::model::view::TeamWatcher;
 use distchat_client::output::printer::Printer;
-use distchat_client::rpc::exit::Failure;
 use distchat_client::rpc::{Client, Events, Notification, Problem};
-use distchat_node::{AuthorId, Change, Contact, Event, MAX_BODY, Post, ProfileState, RoomName, Update};
+use distchat_node::{AuthorId, Change, Code, Contact, MAX_BODY, Post, ProfileState, RoomName, Update};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use tokio::time::{Interval, MissedTickBehavior};
@@ -68,10 +66,10 @@ pub(crate) struct Session {
     /// `None` unless a person seems to have typed the program's command. A script means the current room.
     latest: Option<LatestMessages>,
     outbox: Outbox,
-    /// The exit code of the first message that could not be sent.
-    unsent_exit_code: Option<u8>,
-    /// The exit code of a script's first command that has failed. An unsent message matters more.
-    failed_exit_code: Option<u8>,
+    /// The code of the first message that could not be sent.
+    unsent_code: Option<Code>,
+    /// The code of a script's first command that has failed. An unsent message matters more.
+    failed_code: Option<Code>,
     /// Set once the input is done with. Completes when others have the messages, or `--linger` is over.
     lingering: Option<BoxFuture<'static, ()>>,
     started_ms: u64,
@@ -138,7 +136,6 @@ fn author_of(update: &Update) -> Option<(&RoomName, AuthorId)> {
     match update {
         Update::Line { room, change: Change::Added(line) } => Some((room, line.author)),
         Update::Revised { room, revision } => Some((room, revision.author)),
-        Update::Shared { room, file } => Some((room, file.author)),
         _ => None,
     }
 }
@@ -148,8 +145,15 @@ fn room_hidden_if_closed(update: &Update) -> Option<&RoomName> {
     match update {
         // A message that concerns the user, such as a mention, is shown even then.
         Update::Line { change: Change::Added(line), .. } if line.concern.is_some() => None,
-        Update::Line { room, .. } | Update::Revised { room, .. } | Update::Shared { room, .. } => Some(room),
-        Update::Event(event) => event.room(),
+        Update::Line { room, .. }
+        | Update::Revised { room, .. }
+        | Update::Room { room, .. }
+        | Update::Named { room, .. }
+        | Update::Receipt { room, .. }
+        | Update::Reacted { room, .. }
+        | Update::Topic { room, .. }
+        | Update::Synced { room, .. }
+        | Update::Forked { room, .. } => Some(room),
         _ => None,
     }
 }
@@ -192,8 +196,8 @@ impl Session {
             destination: Destination::default(),
             latest: is_started_by_person.then(LatestMessages::default),
             outbox,
-            unsent_exit_code: None,
-            failed_exit_code: None,
+            unsent_code: None,
+            failed_code: None,
             lingering: None,
             started_ms: clock::now_millis(),
             events,
@@ -211,7 +215,7 @@ impl Session {
     }
 
     /// Opens the rooms, chats, and leaves.
-    pub(crate) async fn run(mut self) -> Result<(), Failure> {
+    pub(crate) async fn run(mut self) -> Result<(), Problem> {
         self.begin().await;
         let stop = loop {
             self.leave_if_done();
@@ -241,7 +245,7 @@ impl Session {
             self.printer.say(&Report::Notice(text));
         }
         for warning in self.node.warnings() {
-            self.printer.say(&Report::Error { code: "profile".into(), message: warning });
+            self.printer.say(&Report::Error { code: Code::Profile, message: warning });
         }
         if is_person && !is_second_window {
             self.notices.watch_for_solitude(&self.node);
@@ -320,7 +324,7 @@ impl Session {
         if command.is_some_and(Command::is_for_readers)
             && let Some(reason) = self.destination.refusal_of_posts()
         {
-            return self.report_unsent(self.input.line_number(), "held-back".into(), &reason);
+            return self.report_unsent(self.input.line_number(), Code::HeldBack, &reason);
         }
         let origin = if self.input.is_typed() { LineOrigin::Lines } else { LineOrigin::Script };
         // Whether the line is meant to switch to a private room or a conversation.
@@ -393,29 +397,29 @@ impl Session {
 
     /// Refuses a line that would need a confirmation. The next line cannot be the answer: it may have been typed already.
     fn refuse_unconfirmed(&mut self, question: &Question) {
-        self.report_unsent(self.input.line_number(), "held-back".into(), &question.text.replace('\n', " "));
+        self.report_unsent(self.input.line_number(), Code::HeldBack, &question.text.replace('\n', " "));
     }
 
     /// Reports a failed post or transfer, now and in the exit code.
     fn report_failure(&mut self, problem: Problem) {
-        self.unsent_exit_code.get_or_insert(Failure::from(problem.clone()).code);
+        self.unsent_code.get_or_insert(problem.code);
         self.printer.say(&problem.into());
     }
 
     /// A person has seen the error, and gone on. A script may learn of it only from the exit code.
     fn report_failed_command(&mut self, problem: Problem) {
         if !self.is_person() {
-            self.failed_exit_code.get_or_insert(Failure::from(problem.clone()).code);
+            self.failed_code.get_or_insert(problem.code);
         }
         self.printer.say(&problem.into());
     }
 
     fn report_too_long(&mut self, length: usize) {
         let reason = format!("it has {length} bytes, and the limit is {MAX_BODY}: send it in parts");
-        self.report_unsent(self.input.line_number(), "too-long".into(), &reason);
+        self.report_unsent(self.input.line_number(), Code::TooLong, &reason);
     }
 
-    fn report_unsent(&mut self, number: u64, code: Cow<'static, str>, reason: &str) {
+    fn report_unsent(&mut self, number: u64, code: Code, reason: &str) {
         self.report_failure(Problem { code, message: format!("line {number} was not sent: {reason}") });
     }
 
@@ -524,7 +528,7 @@ impl Session {
                 return;
             }
         }
-        if let Update::Event(Event::Synced { room, .. }) = &update
+        if let Update::Synced { room, .. } = &update
             && self.printer.is_text()
         {
             self.notices.room_has_synced(room.clone());
@@ -571,7 +575,7 @@ impl Session {
     fn handle_finished(&mut self, mut finished: Finished) -> Option<StopReason> {
         loop {
             match finished {
-                Finished::Command { outcome, .. } => return self.handle_outcome(outcome),
+                Finished::Command { outcome, .. } => return self.handle_outcome(*outcome),
                 Finished::Transfer(reports) => {
                     for report in reports {
                         match report {
@@ -610,7 +614,7 @@ impl Session {
             match report {
                 Report::Question(question) => self.refuse_unconfirmed(question),
                 Report::Error { code, message } => {
-                    self.report_failed_command(Problem { code: code.clone(), message: message.clone() });
+                    self.report_failed_command(Problem { code: *code, message: message.clone() });
                 }
                 report => self.say(report),
             }
@@ -621,7 +625,7 @@ impl Session {
             latest.command_ended(&outcome);
         }
         if let Some(problem) = outcome.unsent {
-            self.unsent_exit_code.get_or_insert(Failure::from(problem).code);
+            self.unsent_code.get_or_insert(problem.code);
         }
 
         if has_switched && self.printer.is_text() {
@@ -669,15 +673,15 @@ impl Session {
             }
             Some(StdinEvent::Endless(limit)) => {
                 let reason = format!("it has more than {limit} bytes, so the rest of the input is not read");
-                self.report_unsent(self.input.line_number() + 1, "too-long".into(), &reason);
+                self.report_unsent(self.input.line_number() + 1, Code::TooLong, &reason);
                 self.input.end();
             }
             Some(StdinEvent::Undecodable(error)) => {
                 self.input.count_line();
-                self.report_unsent(self.input.line_number(), "not-utf8".into(), &error.to_string());
+                self.report_unsent(self.input.line_number(), Code::NotUtf8, &error.to_string());
             }
             Some(StdinEvent::Broken(message)) => {
-                self.report_failure(Problem::new("input", message));
+                self.report_failure(Problem::new(Code::Input, message));
                 self.input.end();
             }
         }

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use distchat_client::rpc::Client;
-use distchat_node::{AuthorId, Contact, Event, RoomName, RoomState, Standing, Update};
+use distchat_node::{AuthorId, Contact, RoomName, RoomState, Standing, Update};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 
@@ -110,7 +110,7 @@ impl ContactRequests {
         let released = self.held.extract_if(.., |(room, _)| self.wanted.contains(room));
         let mut released: Vec<Update> = released.map(|(_, update)| update).collect();
         let lost = self.lost.extract_if(.., |room, _| self.wanted.contains(room));
-        released.extend(lost.map(|(_, missed)| Event::Lagged { missed }.into()));
+        released.extend(lost.map(|(_, missed)| Update::Lagged { missed }));
         self.held.retain(|(room, _)| !blocked.contains(room));
         if self.awaited_contacts.is_some() {
             // The awaited list of contacts may release more, so nothing is dropped yet.
@@ -127,20 +127,17 @@ impl ContactRequests {
 /// Returns the room of an update that may have to be held. `None` means that the update always passes.
 fn room_of(update: &Update) -> Option<&RoomName> {
     match update {
-        Update::Event(Event::Room { state: RoomState::Left, .. }) => None,
-        Update::Event(
-            Event::Room { room, .. }
-            | Event::Named { room, .. }
-            | Event::Reacted { room, .. }
-            | Event::Topic { room, .. }
-            | Event::Receipt { room, .. }
-            | Event::Synced { room, .. }
-            | Event::Forked { room, .. },
-        )
+        Update::Room { state: RoomState::Left, .. } => None,
+        Update::Room { room, .. }
+        | Update::Named { room, .. }
+        | Update::Reacted { room, .. }
+        | Update::Topic { room, .. }
+        | Update::Receipt { room, .. }
+        | Update::Synced { room, .. }
+        | Update::Forked { room, .. }
         | Update::Line { room, .. }
         | Update::Revised { room, .. }
         | Update::Carried { room, .. }
-        | Update::Shared { room, .. }
         | Update::Transfer { room, .. } => Some(room),
         _ => None,
     }

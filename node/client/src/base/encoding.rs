@@ -49,7 +49,8 @@ impl Decoder {
         loop {
             let (result, read, written) = self.0.decode_to_utf8_without_replacement(bytes, &mut buffer, is_last);
             bytes = &bytes[read..];
-            converted.extend_from_slice(&buffer[..written]);
+            // No text has a NUL. UTF-16 without a byte order mark is full of them, and would pass for UTF-8.
+            converted.extend(buffer[..written].iter().map(|&byte| if byte == 0 { MALFORMED } else { byte }));
             match result {
                 DecoderResult::InputEmpty => return converted,
                 DecoderResult::OutputFull => {}
@@ -96,6 +97,7 @@ mod tests {
     fn refusal_names_the_encoding_and_the_line() {
         for (bytes, encoding, line) in [
             (&b"Gr\xfc\xdfe"[..], "UTF-8", 1),
+            (b"h\0i\0", "UTF-8", 1),
             (b"one\ncut \xe2\x82", "UTF-8", 2),
             (b"\xff\xfea\0\n\0\0\xd8", "UTF-16LE", 2),
             (b"\xfe\xff\0a\0", "UTF-16BE", 1),

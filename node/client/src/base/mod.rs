@@ -3,6 +3,7 @@
 pub mod address;
 pub(crate) mod base64;
 pub mod clock;
+pub mod destination;
 pub mod emoji;
 pub mod encoding;
 pub mod enumeration;
@@ -19,4 +20,3 @@ pub mod start_options;
 pub mod stdio;
 pub mod system;
 pub mod units;
-pub mod wording;

@@ -1,8 +1,8 @@
 //! A sentence for the user, as data. Each front end words the parts in its own way: a terminal prints a room's name or
 //! title, and the page prints what its list of rooms shows.
 //!
-//! Sentences are written as text, because the library's errors and events arrive as text, also from a node of an older
-//! release. [`Notice::read`] is the one place that takes them apart, and it relies on two rules:
+//! Sentences are written as text, because the library's errors and events arrive as text.
+//! [`Notice::read`] is the one place that takes them apart, and it relies on two rules:
 //!
 //! - A command to type stands in backticks, or is a slash command with one argument.
 //! - A user's own words follow a quotation mark or `<`. From there on, nothing is reworded. So a sentence names its rooms

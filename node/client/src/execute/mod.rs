@@ -39,8 +39,6 @@ pub struct ExecutionContext {
     pub guest: Option<GuestId>,
     /// Lets the caller retry a post: with the same token, it is stored only once.
     pub token: Option<PostToken>,
-    /// Whether a typed reaction is added to the user's others, or taken back. Otherwise it replaces them.
-    pub adds_reaction: bool,
     /// The line that was the default target when the user began to type a post, or that a script has last posted. A newer one
     /// may have come since.
     pub target: Option<Key>,
@@ -58,7 +56,6 @@ impl ExecutionContext {
             has_name: false,
             guest: None,
             token: None,
-            adds_reaction: false,
             target: None,
             download_dir: None,
         }

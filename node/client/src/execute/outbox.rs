@@ -12,7 +12,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use distchat_node::{Key, Message, Post, RoomName};
+use distchat_node::{Key, Line, Post, RoomName};
 use futures::future::BoxFuture;
 use futures::stream::FuturesOrdered;
 use futures::{FutureExt, StreamExt};
@@ -40,9 +40,9 @@ const MAX_BATCHED_TEXT_BYTES: usize = 512;
 #[derive(Debug)]
 pub enum Finished {
     /// A post, with the number of its line in the input. The result has its line of the transcript, if it is one.
-    Post { number: u64, room: RoomName, post: Post, result: Result<Option<Message>, Problem> },
+    Post { number: u64, room: RoomName, post: Post, result: Result<Option<Box<Line>>, Problem> },
     /// A command that was given in the room `from`.
-    Command { from: Option<RoomName>, outcome: Outcome },
+    Command { from: Option<RoomName>, outcome: Box<Outcome> },
     /// News of a file that is being shared or saved.
     Transfer(Vec<Report>),
     /// The mentions in earlier posts are checked. There is a notice for each colleague who has missed one.
@@ -211,11 +211,11 @@ impl Outbox {
             Finished::Post { room, result: Ok(Some(line)), .. } => {
                 self.latest_posted.insert(room.clone(), line.key);
             }
-            Finished::Command { from: Some(room), outcome: Outcome { posted: Some(key), .. } } => {
+            Finished::Command { from: Some(room), outcome } if let Some(key) = &outcome.posted => {
                 self.latest_posted.insert(room.clone(), *key);
             }
             // The key of a `/msg` is not known here, and the line before it is not the latest any more.
-            Finished::Command { outcome: Outcome { written_to: Some(room), .. }, .. } => {
+            Finished::Command { outcome, .. } if let Some(room) = &outcome.written_to => {
                 self.latest_posted.remove(room);
             }
             Finished::Transfer(reports) => {
@@ -234,7 +234,7 @@ impl Outbox {
     fn queue_mention_check(&mut self, finished: &Finished) {
         match finished {
             Finished::Post { room, result: Ok(Some(line)), .. } => self.mentions.add(room, line.key),
-            Finished::Command { from: Some(room), outcome: Outcome { posted: Some(key), .. } } => {
+            Finished::Command { from: Some(room), outcome } if let Some(key) = &outcome.posted => {
                 self.mentions.add(room, *key)
             }
             _ => {}
@@ -282,16 +282,15 @@ impl Outbox {
 
     fn start_command(&mut self, from: Option<RoomName>, running: impl Future<Output = Outcome> + Send + 'static) {
         self.command_runs = true;
-        self.running.push_back(running.map(|outcome| vec![Finished::Command { from, outcome }]).boxed());
+        self.running
+            .push_back(running.map(|outcome| vec![Finished::Command { from, outcome: Box::new(outcome) }]).boxed());
     }
 
     /// Starts a post, and if it is a short text, those that wait behind it for the same room.
     fn start_posts(&mut self, number: u64, room: RoomName, post: Post) {
         let takes_name = self.policy.is_person_in_chat() && profile::may_lack_name(&self.node, &room);
         self.slow_post_runs = post.is_revision() || takes_name;
-        // The operation for several texts came with the same release as tokens.
-        let can_batch = is_short_text(&post) && self.node.capabilities().tokens;
-        let batch_size = if can_batch { BATCH.min(WINDOW - self.started_posts) } else { 1 };
+        let batch_size = if is_short_text(&post) { BATCH.min(WINDOW - self.started_posts) } else { 1 };
         let mut posts = vec![(number, post)];
         let fits = |job: &mut QueuedJob| match job {
             QueuedJob::Post { room: destination, post, .. } => *destination == room && is_short_text(post),
@@ -322,7 +321,7 @@ impl Outbox {
             let finished = posts.into_iter().map(|(number, post)| {
                 let result = match &mut lines {
                     // Each text has a line. A post without one, such as a reaction, is never in a batch.
-                    Ok(lines) => Ok(lines.next()),
+                    Ok(lines) => Ok(lines.next().map(Box::new)),
                     Err(problem) => Err(problem.clone()),
                 };
                 Finished::Post { number, room: room.clone(), post, result }
@@ -344,13 +343,13 @@ async fn resolve_and_open(node: &Client, room: &RoomName) -> Result<Room, Proble
     node.open_room(&resolved).await
 }
 
-async fn post_with_name(room: &Room, posts: &[(u64, Post)]) -> Result<Vec<Message>, Problem> {
+async fn post_with_name(room: &Room, posts: &[(u64, Post)]) -> Result<Vec<Line>, Problem> {
     profile::take_login_name(room).await?;
     post_all(room, posts).await
 }
 
 /// Posts one post of any kind, or several texts. Returns their lines. The numbers beside the posts are ignored.
-async fn post_all(room: &Room, posts: &[(u64, Post)]) -> Result<Vec<Message>, Problem> {
+async fn post_all(room: &Room, posts: &[(u64, Post)]) -> Result<Vec<Line>, Problem> {
     if let [(_, post)] = posts {
         return Ok(room.post(post.clone()).await?.into_iter().collect());
     }

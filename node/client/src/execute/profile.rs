@@ -3,7 +3,9 @@
 
 use std::collections::BTreeSet;
 
-use distchat_node::{AuthorId, Member, Page, Post, RoomError, RoomInfo, RoomName, Standing, StateChange, check_nick};
+use distchat_node::{
+    AuthorId, Code, Member, Page, Post, RoomError, RoomInfo, RoomName, Standing, StateChange, check_nick,
+};
 
 use crate::features::private::people::{self, Scope};
 use crate::model::report::Report;
@@ -22,10 +24,8 @@ pub async fn set_typing(node: &Client, on: Option<bool>) -> Result<Report, Probl
     }
     let notice = if node.profile_state().await?.typing_off {
         "typing indicators are off: nobody sees when you type, and you do not see when others do"
-    } else if node.capabilities().typing {
-        "typing indicators are on: others see when you type, and you see when they do"
     } else {
-        "typing indicators are on, but the distchat that is running is an older release: restart it"
+        "typing indicators are on: others see when you type, and you see when they do"
     };
     Ok(Report::Notice(notice.to_owned()))
 }
@@ -154,7 +154,12 @@ pub async fn mute(room: &Room, who: Option<&str>, muted: bool) -> Result<Report,
     }
     let authors: Vec<AuthorId> = found.into_iter().collect();
     let notice = match authors[..] {
-        [] => return Err(Problem::new("unknown-person", format!("nobody here is called {who}; /who lists everybody"))),
+        [] => {
+            return Err(Problem::new(
+                Code::UnknownPerson,
+                format!("nobody here is called {who}; /who lists everybody"),
+            ));
+        }
         [author] if author == node.author() => "that is you".to_owned(),
         [author] if state.is_muted(room.name(), author) == muted => "that changes nothing".to_owned(),
         [author] => {
@@ -209,7 +214,7 @@ mod tests {
         }
         let reports = set_nick(&node, node.rooms(), "ann", true).await.unwrap();
         assert!(
-            matches!(&reports[..], [Report::Error { code, message }] if code == "room-failed" && message.contains("`b`"))
+            matches!(&reports[..], [Report::Error { code, message }] if *code == Code::RoomFailed && message.contains("`b`"))
         );
         for room in [&first, &last] {
             assert_eq!(
@@ -220,7 +225,7 @@ mod tests {
         }
         // At the next start with this name, only the failed room does not have it.
         assert_eq!(session::open(node.clone(), Vec::new(), Some("ann".to_owned()), true).await.reports.len(), 1);
-        assert_eq!(set_nick(&node, node.rooms(), "", true).await.unwrap_err().code, "bad-nick");
+        assert_eq!(set_nick(&node, node.rooms(), "", true).await.unwrap_err().code, Code::BadNick);
         assert_eq!(node.profile_state().await.unwrap().nick.as_deref(), Some("ann"));
         node.shutdown().await;
     }

@@ -65,7 +65,7 @@ impl PrivateStart {
 impl SessionOptions {
     /// Returns `None` if the chat may begin in a public room.
     pub async fn private_start(&self, node: &Client) -> Result<Option<PrivateStart>, Problem> {
-        if self.rooms_are_given || !node.capabilities().teams {
+        if self.rooms_are_given {
             return Ok(None);
         }
         let mut teams = node.teams().await?;

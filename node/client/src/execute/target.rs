@@ -3,7 +3,7 @@
 //! A person, their scripts and their webhooks all write with one key. So only a person may edit or delete "my latest message":
 //! a script must name the message, or have posted it in this run.
 
-use distchat_node::{Key, Line, Page, Post, RoomName};
+use distchat_node::{Code, Key, Line, Page, Post, RoomName};
 
 use crate::model::command::KEY_CHOSEN_LATER;
 use crate::model::policy::{Asking, Policy, Stdin};
@@ -34,7 +34,7 @@ pub struct DefaultTarget {
     /// What such a line is, for the error if there is none.
     pub wanted: &'static str,
     /// The code of that error.
-    pub(crate) error_code: &'static str,
+    pub(crate) error_code: Code,
     /// The word for the confirmation, such as "pinned". `None` if the post needs no confirmation.
     pub past_participle: Option<&'static str>,
 }
@@ -47,7 +47,7 @@ impl DefaultTarget {
             looks_further: false,
             fits: |line| !line.is_by_user() && !line.future,
             wanted: "recent message by others",
-            error_code: "nothing-to-answer",
+            error_code: Code::NothingToAnswer,
             past_participle: None,
         };
         match post {
@@ -57,7 +57,7 @@ impl DefaultTarget {
                 // line before it instead.
                 fits: |line| line.is_by_user() && !line.is_retracted(),
                 wanted: "message of yours that is not deleted",
-                error_code: "nothing-to-change",
+                error_code: Code::NothingToChange,
                 past_participle: Some(if matches!(post, Post::Edit { .. }) { "changed" } else { "deleted" }),
                 ..for_reply
             },
@@ -65,7 +65,7 @@ impl DefaultTarget {
                 looks_further: true,
                 fits: |line| !line.body.is_deleted() && !line.future,
                 wanted: "message that can be pinned",
-                error_code: "nothing-to-change",
+                error_code: Code::NothingToChange,
                 past_participle: Some("pinned"),
                 ..for_reply
             },
@@ -73,7 +73,7 @@ impl DefaultTarget {
                 among: Page::Pinned,
                 fits: |line| line.pinned,
                 wanted: "message that is pinned",
-                error_code: "nothing-to-change",
+                error_code: Code::NothingToChange,
                 past_participle: Some("unpinned"),
                 ..for_reply
             },
@@ -163,7 +163,7 @@ fn check_unnamed(room: &RoomName, post: &Post, latest: &Line, policy: Policy) ->
     };
     let command = command_with_id(room, post, latest);
     let advice = format!("`{command}` chooses the latest, and `send --json` and `history --json` print ids");
-    Err(Problem::new("held-back", format!("nothing was changed, since {why}; {advice}")))
+    Err(Problem::new(Code::HeldBack, format!("nothing was changed, since {why}; {advice}")))
 }
 
 /// Returns the command for a shell that makes this edit or deletion of a line.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use distchat_node::{AUTO_FETCH, ByteSize, FileError, FileState, Key, RoomName, SharedFile};
+use distchat_node::{AUTO_FETCH, ByteSize, Code, FileError, FileState, Key, RoomName, SharedFile};
 use futures::StreamExt;
 use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
@@ -165,7 +165,7 @@ impl Transfers {
         let room = room.ok_or_else(|| Problem::no_room(self.policy.hints))?;
         if self.running.len() >= MAX_TRANSFERS && !matches!(action, FileAction::Cancel(_)) {
             let why = format!("{MAX_TRANSFERS} transfers run, which is the limit: /cancel stops them");
-            return Err(Problem::new("too-many-transfers", why));
+            return Err(Problem::new(Code::TooManyTransfers, why));
         }
         let cancels_all = *action == FileAction::Cancel(None);
         if cancels_all && let Some(stop) = self.stops.remove(&room) {
@@ -213,11 +213,6 @@ impl TransferJob {
     }
 
     async fn share(&self, text: String, thread: Option<Key>, reports: &mut Vec<Report>) -> Result<(), Problem> {
-        if thread.is_some() && !self.room.client().capabilities().files_in_threads {
-            let why =
-                "the distchat that is running is an older release, which cannot share a file in a thread: restart it";
-            return Err(Problem::new("node-too-old", why));
-        }
         let line = format!("/share {text}");
         let asks = self.policy.has_dialogs();
         let (mut plan, remarks) = self.read_disk(move || SharePlan::read(&text, asks)).await?;
@@ -302,7 +297,7 @@ impl TransferJob {
         let progress = |progress| match progress {
             TransferProgress::NoHolder if self.leaving.is_cancelled() => {
                 let why = format!("nobody who has {} is online, so it is not saved; /get it later", file.name);
-                Err(Problem::new("no-holder", why))
+                Err(Problem::new(Code::NoHolder, why))
             }
             TransferProgress::NoHolder => {
                 // The notice is sent once. If the queue is full, the next call tries again.

@@ -15,8 +15,8 @@ use crate::rpc::{Client, Problem};
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// How long a chat waits for another member's node. The chat may have just started.
 const FIND_MEMBERS: Duration = Duration::from_secs(3);
-/// How long a shell waits for a member in a hall, unless `--linger` is given. A member with an earlier release may not answer
-/// there. It dials after three seconds, and after up to three more if it has many peers.
+/// How long a shell waits for a member in a hall, unless `--linger` is given. A member may not answer a
+/// query there. It dials after three seconds, and after up to three more if it has many peers.
 const FIND_MEMBERS_IN_HALL: Duration = Duration::from_secs(8);
 /// How long a chat waits for a relay, or for the members to take a change. The node warns of a later failure.
 const ANSWER_IN_CHAT: Duration = Duration::from_millis(1500);

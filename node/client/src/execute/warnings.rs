@@ -4,7 +4,6 @@ use distchat_node::{RoomName, TeamError, TeamStanding};
 
 use crate::base::hints::Hints;
 use crate::base::room_kind::RoomKind;
-use crate::base::wording::Wording;
 use crate::features::homes::held_in;
 use crate::features::homes::report::HomeReport;
 use crate::features::hooks::left_behind;
@@ -19,8 +18,7 @@ pub fn new_room(room: &RoomName) -> String {
     format!("{room} is a new room, which anybody on the network can read")
 }
 
-/// Says who is held back from a room, has moved on from it, proposes a relay, or reads it with a retired key. A node of an
-/// older release knows of none.
+/// Says who is held back from a room, has moved on from it, proposes a relay, or reads it with a retired key.
 pub async fn of_alerts(node: &Client, room: &RoomName) -> Vec<String> {
     let mut warnings = Vec::new();
     if let Some(team) = room.team()
@@ -47,7 +45,7 @@ pub async fn of_alerts(node: &Client, room: &RoomName) -> Vec<String> {
             warnings.extend(notice);
         }
     } else if let Some(peer) = held_in(node, room).await.unwrap_or_default().into_iter().next() {
-        let (_rows, notice) = HomeReport::Held(peer.into()).text(Hints::Shell, Wording::Plain);
+        let (_rows, notice) = HomeReport::Held(peer.into()).text(Hints::Shell);
         warnings.extend(notice);
     }
     warnings

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use distchat_node::{RoomInfo, RoomName, RoomRelay, RoomState, SyncState};
+use distchat_node::{Code, RoomInfo, RoomName, RoomRelay, RoomState, SyncState};
 use tokio::time::{Instant, sleep};
 
 use crate::base::room_kind::RoomKind;
 use crate::features::private::via::{gaps, mailbox};
 use crate::features::{devices, hall, members};
-use crate::rpc::{Client, Problem};
+use crate::rpc::{Client, OrLog, Problem};
 
 /// How often the room's state is checked.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -139,7 +139,7 @@ pub(crate) async fn wait_briefly(node: &Client, names: &[RoomName], patience: Du
     loop {
         let mut rooms = node.rooms();
         rooms.retain(|room| names.contains(&room.name) && room.state != RoomState::Paused);
-        let mut relays = node.relays().await.unwrap_or_default();
+        let mut relays = node.relays().await.or_log();
         relays.retain(|relay| carriers.contains(&relay.room));
         let unfinished = unfinished_room(&rooms, &relays);
         let current = match unfinished {
@@ -193,9 +193,8 @@ async fn is_nobody_at_relay(node: &Client, room: &RoomName) -> bool {
     mailbox::of(node, room).await.iter().all(|relay| relay.peers == 0)
 }
 
-/// A node of an older release knows of no retirement.
 async fn is_own_key_retired(node: &Client) -> bool {
-    let retirements = node.retirements().await.unwrap_or_default();
+    let retirements = node.retirements().await.or_log();
     retirements.iter().any(|retirement| retirement.author == node.author())
 }
 
@@ -214,7 +213,7 @@ fn failure(name: &RoomName, why: &str) -> String {
 
 /// Returns the problem of a room that was read although [`wait`] had failed for this reason.
 pub fn behind(why: String) -> Problem {
-    Problem::new("unconfirmed", format!("{why}: newer messages may be missing"))
+    Problem::new(Code::Unconfirmed, format!("{why}: newer messages may be missing"))
 }
 
 pub(crate) fn still_missing(room: &RoomName) -> String {
@@ -223,9 +222,8 @@ pub(crate) fn still_missing(room: &RoomName) -> String {
 
 /// Returns a warning for each of these rooms that the running node knows to be incomplete. An empty list stands for all.
 pub(crate) async fn incomplete_warnings(node: &Client, names: &[RoomName]) -> Vec<String> {
-    // A node of an older release has neither relays nor gaps.
-    let relays = node.relays().await.unwrap_or_default();
-    let gaps = gaps::all(node).await.unwrap_or_default();
+    let relays = node.relays().await.or_log();
+    let gaps = node.gaps().await.or_log();
     let mut warnings = Vec::new();
     for room in node.rooms() {
         let name = &room.name;

@@ -2,7 +2,7 @@
 
 use distchat_node::RoomName;
 
-use crate::rpc::Client;
+use crate::rpc::{Client, OrLog};
 
 /// In a hall, a node with fewer peers in a room is connected to all members who are there.
 const MIN_PEERS_OF_LARGE_ROOM: usize = 6;
@@ -14,9 +14,8 @@ pub(crate) const SOME_MEMBERS: &str =
 pub(crate) const NEEDS_SHARED_ROOM: &str = "this network has very many computers, so they may be online all the same: \
                                             a first message reaches them only through a room that you are both in";
 
-/// A node of an earlier release knows no halls.
 pub(crate) async fn is_inside(node: &Client) -> bool {
-    node.is_in_hall().await.unwrap_or(false)
+    node.is_in_hall().await.or_log()
 }
 
 /// Whether members of a room may be online without this node's knowing.

@@ -102,9 +102,8 @@ async fn is_kept(node: &Client, keeper: Keeper) -> bool {
 /// nobody carries any.
 pub(crate) async fn is_passed_on(node: &Client, conversation: &RoomName) -> bool {
     let has_carried = node.carried(conversation.clone()).await.is_ok_and(|keys| !keys.is_empty());
-    // A node of an older release cannot tell.
-    let has_uncarried = node.has_uncarried(conversation.clone()).await.unwrap_or(false);
-    if has_carried && !has_uncarried {
+    let are_all_carried = node.has_uncarried(conversation.clone()).await == Ok(false);
+    if has_carried && are_all_carried {
         return true;
     }
     let room = Room::new(node.clone(), conversation.clone());

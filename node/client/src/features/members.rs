@@ -36,6 +36,6 @@ pub(crate) async fn has_others(node: &Client, name: &RoomName) -> Result<bool, P
         return Ok(false);
     }
     // Whoever has sent or got an invitation need not have written yet.
-    let candidates = node.candidates(name, &[], &[]).await?;
+    let candidates = node.candidates(name.clone(), Vec::new(), Vec::new()).await?;
     Ok(!candidates.is_empty() || node.is_by_invitation(name.clone()).await?)
 }

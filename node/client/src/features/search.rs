@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use distchat_node::{AuthorId, Found, GUEST_MARK, Key, Member, Page, Query, RoomName, SearchError, TaggedName};
+use distchat_node::{AuthorId, Code, Found, GUEST_MARK, Key, Member, Page, Query, RoomName, SearchError, TaggedName};
 
 use crate::base::room_kind::RoomKind;
 use crate::base::units::Moment;
@@ -53,7 +53,7 @@ pub async fn page(
 ) -> Result<Results, Problem> {
     let (mut results, complaint) = Box::pin(everywhere(node, text, before)).await?;
     if let Some(why) = complaint.or_else(|| foreign_filter(text, &results)) {
-        return Err(Problem::new("usage", why));
+        return Err(Problem::new(Code::Usage, why));
     }
     if let Some(room) = current.filter(|room| RoomKind::of(room).has_invitation()).and_then(|room| node.room(room)) {
         let hits = &mut results.found.hits;
@@ -67,9 +67,9 @@ pub async fn page(
 
 /// Searches for somebody who may know of this room only. Neither hits nor errors depend on any other.
 pub async fn page_within(room: &Room, me: AuthorId, text: &str, before: Option<Key>) -> Result<Results, Problem> {
-    let mut query = query(text).map_err(|why| Problem::new("usage", why))?;
+    let mut query = query(text).map_err(|why| Problem::new(Code::Usage, why))?;
     if query.rooms.iter().any(|named| named != room.name() && !is_short_for(named, room.name())) {
-        return Err(Problem::new("forbidden", format!("you can search only in {}", room.name())));
+        return Err(Problem::new(Code::Forbidden, format!("you can search only in {}", room.name())));
     }
     if query == Query::default() {
         return Err(SearchError::Empty.into());
@@ -84,7 +84,7 @@ pub async fn page_within(room: &Room, me: AuthorId, text: &str, before: Option<K
     };
     let results = by_senders(room.client(), &query, senders).await?;
     match foreign_filter(text, &results) {
-        Some(why) => Err(Problem::new("usage", why)),
+        Some(why) => Err(Problem::new(Code::Usage, why)),
         None => Ok(results),
     }
 }
@@ -96,7 +96,7 @@ pub fn matches(search: &str, line: &str) -> Vec<Range<usize>> {
 
 /// Searches all rooms. Also returns a complaint about the first filter that names an unknown room or person.
 async fn everywhere(node: &Client, text: &str, before: Option<Key>) -> Result<(Results, Option<String>), Problem> {
-    let mut query = query(text).map_err(|why| Problem::new("usage", why))?;
+    let mut query = query(text).map_err(|why| Problem::new(Code::Usage, why))?;
     let mut complaint = None;
     query.before = before;
     for typed in std::mem::take(&mut query.rooms) {
@@ -139,9 +139,6 @@ async fn everywhere(node: &Client, text: &str, before: Option<Key>) -> Result<(R
 /// Returns the teams' private rooms that a name without digits means, such as `deal` or `acme/deal`.
 async fn private_rooms_called(node: &Client, typed: &RoomName) -> Result<Vec<RoomName>, Problem> {
     let mut rooms = Vec::new();
-    if !node.capabilities().private_team_rooms {
-        return Ok(rooms);
-    }
     let Ok(name) = RoomName::parse_local(typed.as_str().trim_start_matches('#')) else { return Ok(rooms) };
     for team in node.teams().await? {
         if name.is_public() || name.team() == Some(team.name.as_str()) {
@@ -207,8 +204,7 @@ async fn by_senders(node: &Client, query: &Query, senders: Senders) -> Result<Re
     for author in author_filters {
         query.author = author;
         let Found { hits, indexing } = node.find(query.clone(), HITS_PER_PAGE + 1).await?;
-        // A node of an older release ignores `before`.
-        found.hits.extend(hits.into_iter().filter(|hit| query.before.is_none_or(|before| hit.message.key < before)));
+        found.hits.extend(hits);
         found.hits.sort_by_key(|hit| std::cmp::Reverse(hit.message.key));
         found.hits.dedup_by_key(|hit| hit.message.key);
         found.hits.truncate(HITS_PER_PAGE + 1);

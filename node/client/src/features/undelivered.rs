@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use distchat_node::{DeviceKind, RoomName, SharedFile, SyncState};
+use distchat_node::{Code, DeviceKind, RoomName, SharedFile, SyncState};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::base::enumeration::join_first;
@@ -49,7 +49,7 @@ pub(crate) async fn check(node: &Client, linger: Duration, written: Written<'_>)
          and `distchat service start` keeps you online",
         facts.join(", and ")
     );
-    Err(Problem::new("unconfirmed", message))
+    Err(Problem::new(Code::Unconfirmed, message))
 }
 
 /// Says who lacks what was written.

@@ -2,18 +2,24 @@
 
 use std::collections::BTreeMap;
 
-use distchat_node::{AuthorId, FingerprintInfo, LineCount, Member, RoomName};
+use distchat_node::{AuthorId, LineCount, Member, RoomName, RoomUsage};
 
 use crate::features::private::report::PrivateReport;
 use crate::model::report::Report;
 use crate::rpc::Client;
 
-/// Makes a list of members or rooms count only lines. This applies to all text output.
-///
-/// The numbers stay as they are if the node cannot count lines, like one of release 0.4.
+/// Makes a report count only lines. If the node cannot count them, the numbers stay as they are.
 pub(crate) async fn count_lines(node: &Client, report: &mut Report) {
     match report {
-        Report::Members { room, members } => of_members(node, room, members).await,
+        Report::Members { room, members } | Report::Private(PrivateReport::Moving { room, members }) => {
+            of_members(node, room, members).await;
+        }
+        Report::Fingerprint { room, info } => info.messages = in_room(node, room).await.unwrap_or(info.messages),
+        Report::Usage(rooms) => {
+            for usage in rooms {
+                of_usage(node, usage).await;
+            }
+        }
         Report::Rooms { rooms, .. } => {
             of_rooms(node, rooms.iter_mut().map(|room| (&room.name, &mut room.messages)).collect()).await
         }
@@ -25,32 +31,11 @@ pub(crate) async fn count_lines(node: &Client, report: &mut Report) {
     }
 }
 
-/// Like [`count_lines`], for further reports. Do not call it for a pipe, where scripts expect these to count all messages.
-///
-/// Returns the corrected copy, or `None` if the report stays as it is.
-pub(crate) async fn recount(node: &Client, report: &Report) -> Option<Report> {
-    match report {
-        Report::Fingerprint { room, info } => {
-            let info = FingerprintInfo { messages: in_room(node, room).await?, ..*info };
-            Some(Report::Fingerprint { room: room.clone(), info })
-        }
-        Report::Private(PrivateReport::Moving { room, members }) => {
-            let mut members = members.clone();
-            of_members(node, room, &mut members).await;
-            Some(Report::Private(PrivateReport::Moving { room: room.clone(), members }))
-        }
-        Report::Usage(rooms) => {
-            let mut rooms = rooms.clone();
-            for usage in &mut rooms {
-                let lines = lines_by_author(node, &usage.room).await?;
-                usage.messages = lines.values().sum();
-                for author in &mut usage.authors {
-                    author.messages = lines.get(&author.person.author).copied().unwrap_or(0);
-                }
-            }
-            Some(Report::Usage(rooms))
-        }
-        _ => None,
+async fn of_usage(node: &Client, usage: &mut RoomUsage) {
+    let Some(lines) = lines_by_author(node, &usage.room).await else { return };
+    usage.messages = lines.values().sum();
+    for author in &mut usage.authors {
+        author.messages = lines.get(&author.person.author).copied().unwrap_or(0);
     }
 }
 

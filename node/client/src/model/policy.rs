@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use crate::base::hints::Hints;
-use crate::base::wording::Wording;
 
 /// How a front end wants its commands carried out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -74,7 +73,7 @@ pub enum WaitPolicy {
 /// Who reads the results.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ResultReader {
-    People(Wording),
+    People,
     /// A program, which gets JSON.
     Program,
 }
@@ -84,7 +83,7 @@ impl Policy {
     pub const CHAT: Self = Self {
         asking: Asking::InDialog,
         waiting: WaitPolicy::Briefly,
-        reader: ResultReader::People(Wording::Plain),
+        reader: ResultReader::People,
         hints: Hints::Slash,
         keeps_rooms_open: true,
         shows_events: true,

@@ -43,8 +43,13 @@ impl CatchUp {
         self.is_unmoved = false;
     }
 
-    /// Takes an [`Update::Missed`](distchat_node::Update::Missed).
-    pub fn note_missed(&mut self, first: Key, now_ms: u64) {
+    /// Takes an [`Update::Missed`](distchat_node::Update::Missed). `is_at_end` says whether the window shows the newest line.
+    pub fn note_missed(&mut self, first: Key, is_at_end: bool, now_ms: u64) {
+        // Whoever goes to the end in the middle of a catch-up wants to be there.
+        let is_new_catch_up = self.missed.is_none();
+        if is_at_end && is_new_catch_up {
+            self.take_view();
+        }
         let first = self.missed.as_ref().map_or(first, |known| known.first.min(first));
         self.missed = Some(MissedLines { first, arrived_ms: now_ms });
     }

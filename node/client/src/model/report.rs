@@ -1,13 +1,12 @@
 //! What a user can be told, before it is formatted.
 
-use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use distchat_node::bundle::Tally;
 use distchat_node::{
-    AuthorId, Change, Contact, Counters, Event, FarPeer, FingerprintInfo, Found, Imported, InboxItem, Invitation, Key,
+    AuthorId, Change, Code, Contact, Counters, FarPeer, FingerprintInfo, Found, Imported, InboxItem, Invitation, Key,
     Line, Member, MessageId, Multiaddr, NotifyLevel, Page, PeerInfo, Receipt, Remembered, Revision, RoomInfo, RoomName,
     RoomState, RoomTopic, RoomUsage, Thread, Trace, Update,
 };
@@ -30,8 +29,8 @@ use crate::rpc::{HistoryProblem, Problem, VerifiedRoom};
 pub enum Report {
     /// The node is running.
     Ready { author: AuthorId, peer_id: String, name: String, listen: Vec<Multiaddr> },
-    /// Something happened in the library.
-    Event(Event),
+    /// An update that needs no report of its own.
+    Event(Update),
     /// A line has arrived.
     Added { room: RoomName, line: Arc<Line> },
     /// A line that a command was asked to print.
@@ -123,7 +122,7 @@ pub enum Report {
     /// There is a node again.
     Back,
     /// Something went wrong.
-    Error { code: Cow<'static, str>, message: String },
+    Error { code: Code, message: String },
 }
 
 /// What concerns the user, in all rooms.
@@ -185,7 +184,17 @@ impl Report {
     /// Returns the report of an update, or `None` if users are not told of it.
     pub fn of(update: Update) -> Option<Self> {
         Some(match update {
-            Update::Event(event) => Self::Event(event),
+            Update::Room { .. }
+            | Update::Named { .. }
+            | Update::Receipt { .. }
+            | Update::Reacted { .. }
+            | Update::Topic { .. }
+            | Update::Peer { .. }
+            | Update::Synced { .. }
+            | Update::ClockOff { .. }
+            | Update::Forked { .. }
+            | Update::Lagged { .. }
+            | Update::Warning { .. } => Self::Event(update),
             Update::Line { room, change: Change::Added(line) } => Self::Added { room, line },
             Update::Revised { room, revision } => Self::Revised { room, revision },
             Update::Request(contact) => Self::Private(PrivateReport::Request(contact)),
@@ -198,7 +207,6 @@ impl Report {
             Update::Held(peer) => Self::Home(HomeReport::Held(peer)),
             Update::Carried { room, keys } => Self::Private(PrivateReport::Carried { room, keys }),
             Update::Replaced { room, old } => Self::Private(PrivateReport::Replaced { room, old }),
-            Update::Shared { room, file } => Self::File(FileReport::Arrived { room, file: *file }.into()),
             Update::Transfer { room, status } => Self::File(FileReport::Transfer { room, status: *status }.into()),
             Update::Reached { address } => Self::Notice(reached(&address)),
             _ => return None,
@@ -212,8 +220,7 @@ pub fn reached(address: &Multiaddr) -> String {
 }
 
 /// What a user must know who edits or deletes a line.
-pub const COPIES_STAY: &str =
-    "the old text stays on members' computers, and old versions of distchat show it, so change any password in it";
+pub const COPIES_STAY: &str = "the old text stays on members' computers, so change any password in it";
 
 impl From<Problem> for Report {
     fn from(problem: Problem) -> Self {

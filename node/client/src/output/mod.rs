@@ -1,5 +1,5 @@
 //! Turns reports into text or JSON, and prints them.
 
-mod json;
+pub mod json;
 pub mod printer;
 pub mod text;

@@ -1,10 +1,10 @@
 //! Formats reports as lines or as JSON, and writes them to stdout and stderr.
 
 use crate::base::clock::Clock;
+use crate::base::destination::Destination;
 use crate::base::hints::Hints;
 use crate::base::stdio::diagnostics::Diagnostics;
 use crate::base::stdio::output::SessionOutput;
-use crate::base::wording::Wording;
 use crate::features::team::rooms::TeamRooms;
 use crate::model::policy::ResultReader;
 use crate::model::report::{OutputLine, Report};
@@ -21,7 +21,7 @@ impl OutputFormat {
     /// Returns the format for people, in their time zone.
     pub fn text(is_chat: bool) -> Self {
         let mut view = TextView::new(Clock::local());
-        view.wording = Wording::of_stdout();
+        view.destination = Destination::of_stdout();
         let hints = if is_chat { Hints::Slash } else { Hints::Shell };
         Self::Text(Box::new(view.with_hints(hints)))
     }
@@ -94,7 +94,7 @@ impl Printer {
 
     pub fn reader(&self) -> ResultReader {
         match &self.format {
-            OutputFormat::Text(view) => ResultReader::People(view.wording),
+            OutputFormat::Text(_) => ResultReader::People,
             OutputFormat::Json { .. } => ResultReader::Program,
         }
     }

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use distchat_node::{AuthorId, Builder, Multiaddr, Node, PeerInfo, RoomInfo, RoomName};
+use distchat_node::{AuthorId, Builder, Code, Multiaddr, Node, PeerInfo, RoomInfo, RoomName};
 use futures::future::BoxFuture;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -13,7 +13,6 @@ use serde_json::Value;
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;
 
-use super::Capabilities;
 use super::connection::HostRole;
 use super::events::{Events, Subscribe};
 use super::holder::{self, FoundNode, OpenError};
@@ -23,7 +22,7 @@ use super::problem::Problem;
 use super::remote::{Greeted, PendingRequest, Remote};
 use super::room::Room;
 use super::server::RpcServer;
-use super::wire::{FrontEnd, LEVEL_0_5, NodeSummary, RpcRequest};
+use super::wire::{FrontEnd, NodeSummary, RpcRequest};
 use crate::base::start_options::StartOptions;
 
 /// How long another process's node may take, at shutdown, to take up the last requests.
@@ -322,21 +321,13 @@ impl Client {
             arguments: T,
         }
         let json = serde_json::to_string(&Fields { r#do: verb, arguments }).map_err(Problem::invalid_request)?.into();
-        let answer = self.ask(RpcRequest { effect, verb: verb.into(), json, may_be_done: false }).await?;
+        let answer = self.ask(RpcRequest { effect, verb: verb.into(), json }).await?;
         decoded(&answer)
     }
 
     /// Passes on a valid request, and returns its result as JSON.
     pub async fn forward(&self, effect: OperationEffect, request: &Value) -> Result<String, Problem> {
         self.ask(RpcRequest::new(effect, request)).await
-    }
-
-    /// Returns the capabilities of the node that is running now.
-    pub fn capabilities(&self) -> Capabilities {
-        match self.remote() {
-            Some(remote) => Capabilities::of_level(remote.level()),
-            None => Capabilities::ALL,
-        }
     }
 
     /// Returns the connection to the node, if it is used through the socket.
@@ -352,13 +343,8 @@ impl Client {
                 NodeLocation::Here(session) => perform(&session, &request).await,
                 NodeLocation::There(remote) => {
                     let (reply, answer) = oneshot::channel();
-                    remote.submit(PendingRequest { request: request.clone(), reply }).await;
-                    let answer =
-                        answer.await.unwrap_or_else(|_| Err(closed("disconnected from the running distchat".into())));
-                    if remote.level() >= LEVEL_0_5 {
-                        return answer;
-                    }
-                    super::compat::state::complete(self, &request.fields(), answer).await
+                    remote.submit(PendingRequest { request, reply }).await;
+                    answer.await.unwrap_or_else(|_| Err(closed("disconnected from the running distchat".into())))
                 }
                 NodeLocation::Nowhere(why) => Err(closed(why)),
             }
@@ -407,7 +393,7 @@ impl Client {
         let events = Events::of(&self.0.location.borrow(), subscribe);
         // The result does not matter: a node in this process needs no such request, and a node that comes back gets it
         // again.
-        let _ = self.watch().await;
+        let _ = self.watch(Vec::new()).await;
         events
     }
 
@@ -417,7 +403,7 @@ impl Client {
         if matches!(&*self.0.location.borrow(), NodeLocation::There(_)) {
             // `watch` only serves as a harmless last request. Once it is answered, all earlier ones have been started,
             // and the node completes them even though this program leaves.
-            let _ = tokio::time::timeout(SHUTDOWN_TIMEOUT, self.watch()).await;
+            let _ = tokio::time::timeout(SHUTDOWN_TIMEOUT, self.watch(Vec::new())).await;
         }
         let connection_task = lock(&self.0.connection_task).take();
         if let Some(connection_task) = connection_task {
@@ -442,8 +428,7 @@ impl Client {
 /// Carries out a request that is JSON already.
 async fn perform(session: &ClientSession, request: &RpcRequest) -> Result<String, Problem> {
     let fields = request.fields();
-    // Some verbs also have a form for clients of earlier releases. This caller is of this release, so today's form wins.
-    let operation = Operation::find(TABLES, &request.verb).or_else(|| super::compat::released_operation(&fields));
+    let operation = Operation::find(TABLES, &request.verb);
     let operation = operation.ok_or_else(|| Problem::unknown_verb(&request.verb))?;
     let call = operation.call(&fields)?;
     call.perform(session).await
@@ -451,11 +436,12 @@ async fn perform(session: &ClientSession, request: &RpcRequest) -> Result<String
 
 fn decoded<T: DeserializeOwned>(result: &str) -> Result<T, Problem> {
     let result = serde_json::from_str(result);
-    result.map_err(|error| Problem::new("attach", format!("the running distchat gave an unexpected answer: {error}")))
+    result
+        .map_err(|error| Problem::new(Code::Attach, format!("the running distchat gave an unexpected answer: {error}")))
 }
 
 fn closed(why: Cow<'static, str>) -> Problem {
-    Problem::new("closed", why)
+    Problem::new(Code::Closed, why)
 }
 
 /// Locks a mutex. A poisoned one can be used: nothing that may panic runs while it is locked.

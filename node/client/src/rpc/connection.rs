@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use distchat_node::{Event, HomeGuard, Node, Update};
+use distchat_node::{Code, HomeGuard, Node, Subscription, Update};
 use futures::{FutureExt, SinkExt, StreamExt};
 use serde::Deserialize;
 use serde_json::Value;
@@ -18,7 +18,6 @@ use tokio_util::codec::{Framed, LinesCodec, LinesCodecError};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::{TaskTracker, task_tracker::TaskTrackerToken};
 
-use super::compat::{UpdateStream, Watcher, hides, teams};
 use super::operation::{encode, verb_of};
 use super::operations::ClientSession;
 use super::operations::Shared;
@@ -26,7 +25,7 @@ use super::problem::Problem;
 use super::requests::{self, Answered, RunningRequests};
 use super::socket::Stream;
 use super::unaccepted;
-use super::wire::{FromNode, FrontEnd, GIVE_WAY, Hello, LEVEL, MAX_ANSWER, MAX_REQUEST, NodeSummary, Partial, VERSION};
+use super::wire::{FromNode, FrontEnd, GIVE_WAY, Hello, LEVEL, MAX_ANSWER, MAX_REQUEST, NodeSummary, VERSION};
 use crate::base::start_options::StartOptions;
 
 /// How many unanswered requests a program may have.
@@ -92,7 +91,7 @@ impl RpcHost {
     /// Stops the node for a daemon.
     fn give_way(&self) -> Result<(), Problem> {
         if self.role == HostRole::Permanent {
-            return Err(Problem::new("in-use", "the program that has started this node keeps it until it ends"));
+            return Err(Problem::new(Code::InUse, "the program that has started this node keeps it until it ends"));
         }
         self.gives_way.store(true, Ordering::Relaxed);
         self.stop.cancel();
@@ -134,6 +133,18 @@ fn state(node: &Node) -> NodeSummary {
     }
 }
 
+/// The parameters of `watch` that concern the connection.
+#[derive(Clone, Copy, Debug, Default, Deserialize)]
+#[serde(default)]
+struct WatchOptions {
+    /// The client gets all events, and not only those of its rooms.
+    all: bool,
+    /// The client first gets what was written since the node's start.
+    from_start: bool,
+    /// The client gets what is written while the node stops.
+    to_end: bool,
+}
+
 struct RpcConnection<'a> {
     host: &'a RpcHost,
     lines: Framed<Stream, LinesCodec>,
@@ -142,14 +153,8 @@ struct RpcConnection<'a> {
     node_in_use: Option<TaskTrackerToken>,
     /// Lines to write, in order: one batch at most.
     out: VecDeque<String>,
-    events: Option<UpdateStream>,
-    watcher: Watcher,
-    /// Whether a request has shown that the client can decode the names of teams' rooms.
-    knows_teams: bool,
-    /// Whether a request has said that the client can tell hidden lines from deleted ones.
-    knows_hides: bool,
-    /// Whether the node has ever had a team. Events may follow after the last one is forgotten.
-    has_had_team: bool,
+    events: Option<Subscription<Update>>,
+    watch_options: WatchOptions,
     sent_state: NodeSummary,
     state_sent_at: Instant,
     /// The number of the last request that was taken up.
@@ -167,10 +172,7 @@ pub(super) async fn attend(stream: Stream, host: Arc<RpcHost>) {
         node_in_use: Some(host.node_users.token()),
         out: VecDeque::new(),
         events: None,
-        watcher: Watcher::default(),
-        knows_teams: false,
-        knows_hides: false,
-        has_had_team: false,
+        watch_options: WatchOptions::default(),
         sent_state: NodeSummary::default(),
         state_sent_at: Instant::now(),
         last_request: None,
@@ -200,7 +202,7 @@ impl RpcConnection<'_> {
                 () = self.host.stop.cancelled() => return self.say_goodbye().await,
                 answered = self.running.next() => self.answer_all(answered),
                 line = self.lines.next(), if self.running.len() < MAX_IN_FLIGHT => match line {
-                    Some(line) => self.take_up_all(&line?).await?,
+                    Some(line) => self.take_up_all(line).await?,
                     None => return Ok(()),
                 },
                 _ = state_checks.tick(), if self.events.is_some() => self.send_state(),
@@ -222,41 +224,14 @@ impl RpcConnection<'_> {
         SinkExt::<String>::flush(&mut self.lines).await
     }
 
-    /// Whether teams must be removed from this JSON, because the client cannot decode them. That takes parsing it, so it
-    /// is skipped where no team can occur.
-    fn hides_teams(&mut self, json: &str) -> bool {
-        self.has_had_team |= !self.host.node.teams().is_empty();
-        // An invitation to a team can arrive while the node has no team yet.
-        !self.knows_teams && (self.has_had_team || json.contains(r#""is_team":"#))
-    }
-
-    fn adapt_hidden_lines(&self, json: String) -> String {
-        if self.knows_hides { json } else { hides::as_texts(json) }
-    }
-
     fn send(&mut self, outgoing: &FromNode) {
-        self.send_encoded(outgoing, encode(outgoing));
-    }
-
-    fn send_partial(&mut self, outgoing: &FromNode) {
-        self.send_encoded(outgoing, encode(&Partial { line: outgoing, partial: true }));
-    }
-
-    fn send_encoded(&mut self, outgoing: &FromNode, encoded: Result<String, Problem>) {
         let mark = |line| match outgoing {
-            FromNode::Update { .. } | FromNode::Event { .. } => unaccepted::mark_update(&self.host.node, line),
+            FromNode::Event { .. } => unaccepted::mark_update(&self.host.node, line),
             _ => line,
         };
-        let encoded = encoded.map(mark).map(|line| self.adapt_hidden_lines(line));
+        let encoded = encode(outgoing).map(mark);
         match encoded.and_then(|line| limited(line, MAX_ANSWER)) {
-            Ok(line) => {
-                let hides_teams = self.hides_teams(&line);
-                if hides_teams {
-                    self.out.extend(teams::hidden(&line));
-                } else {
-                    self.out.push_back(line);
-                }
-            }
+            Ok(line) => self.out.push_back(line),
             Err(problem) => tracing::error!(%problem, "a line for a client is left out"),
         }
     }
@@ -280,24 +255,11 @@ impl RpcConnection<'_> {
             self.send_events(event);
         }
         self.send_state();
-        let line = match result {
-            Ok(answer) => self.answer_line(id, answer),
-            Err(problem) => Err(problem),
-        };
+        let line = result.and_then(|answer| limited(format!(r#"{{"id":{id},"answer":{answer}}}"#), MAX_ANSWER));
         match line {
             Ok(line) => self.out.push_back(line),
             Err(problem) => self.send(&FromNode::Problem { id, problem }),
         }
-    }
-
-    fn answer_line(&mut self, id: u64, mut answer: String) -> Result<String, Problem> {
-        answer = self.adapt_hidden_lines(answer);
-        let hides_teams = self.hides_teams(&answer);
-        // If nothing is left without teams, the client has asked about a team, and gets the whole answer.
-        if hides_teams && let Some(without_teams) = teams::hidden(&answer) {
-            answer = without_teams;
-        }
-        limited(format!(r#"{{"id":{id},"answer":{answer}}}"#), MAX_ANSWER)
     }
 
     /// Sends this event and the others that are ready, at most a batch.
@@ -310,21 +272,23 @@ impl RpcConnection<'_> {
         }
         // The state goes before the events: when a program hears that a room was left, the state must no longer list
         // it. All these events have already happened, so one update covers them.
-        if events.iter().any(|event| matches!(event, Update::Event(Event::Room { .. }))) {
+        if events.iter().any(|event| matches!(event, Update::Room { .. })) {
             self.send_state();
         }
-        events.retain(|update| self.knows_teams || !matches!(update, Update::Team { .. }));
-        // Another client may be the one that traces.
-        let is_tracing = self.running.session().is_tracing();
-        events.retain(|update| is_tracing || !matches!(update, Update::Trace { .. }));
         for update in events {
-            if let Some(outgoing) = self.watcher.partial(&update) {
-                self.send_partial(&outgoing);
-            }
-            if let Some(outgoing) = self.watcher.adapt(update) {
-                self.send(&outgoing);
+            if self.is_wanted(&update) {
+                self.send(&FromNode::Event { event: update.into() });
             }
         }
+    }
+
+    fn is_wanted(&self, update: &Update) -> bool {
+        let session = self.running.session();
+        // Another client may be the one that traces.
+        if matches!(update, Update::Trace { .. }) && !session.is_tracing() {
+            return false;
+        }
+        self.watch_options.all || session.watched.include(update)
     }
 
     /// Sends a changed state to a program that watches. If only times have changed, [`TIME_UPDATE_INTERVAL`] applies.
@@ -347,16 +311,33 @@ impl RpcConnection<'_> {
     }
 
     /// Takes up this request and the others that have arrived, so that their messages share a commit.
-    async fn take_up_all(&mut self, first: &str) -> Result<(), LinesCodecError> {
-        self.take_up(first).await;
-        while self.out.is_empty()
-            && !self.host.stop.is_cancelled()
-            && self.running.len() < MAX_IN_FLIGHT
-            && let Some(line) = self.lines.next().now_or_never().flatten()
-        {
-            self.take_up(&line?).await;
+    async fn take_up_all(&mut self, first: Result<String, LinesCodecError>) -> Result<(), LinesCodecError> {
+        let mut line = first;
+        loop {
+            match line {
+                Ok(line) => self.take_up(&line).await,
+                Err(error) => return self.refuse_line(error).await,
+            }
+            let has_room = self.out.is_empty() && self.running.len() < MAX_IN_FLIGHT;
+            if !has_room || self.host.stop.is_cancelled() {
+                return Ok(());
+            }
+            let Some(next) = self.lines.next().now_or_never().flatten() else { return Ok(()) };
+            line = next;
         }
-        Ok(())
+    }
+
+    /// Tells the program why its connection ends: a line is too long, or is not UTF-8.
+    async fn refuse_line(&mut self, error: LinesCodecError) -> Result<(), LinesCodecError> {
+        let problem = match &error {
+            LinesCodecError::MaxLineLengthExceeded => {
+                Problem::new(Code::TooLong, format!("a request may have {MAX_REQUEST} bytes at most: do it in parts"))
+            }
+            LinesCodecError::Io(cause) => Problem::invalid_request(cause),
+        };
+        self.send(&FromNode::Problem { id: 0, problem });
+        self.write().await?;
+        Err(error)
     }
 
     async fn take_up(&mut self, line: &str) {
@@ -381,15 +362,34 @@ impl RpcConnection<'_> {
             Err(problem) => return self.send(&FromNode::Problem { id, problem }),
         };
         self.last_request = Some(id);
-        self.knows_teams |= teams::are_asked_for(&request);
-        self.knows_hides |= request["hides"] == true;
-        if verb_of(&request) == "watch" && self.events.is_none() {
-            self.watcher = Watcher::deserialize(&request).unwrap_or_default();
-            self.events = Some(self.watcher.watch(&self.host.node));
+        if verb_of(&request) == "watch"
+            && let Err(problem) = self.watch(&request)
+        {
+            return self.send(&FromNode::Problem { id, problem });
         }
         if let Some(answered) = self.running.take_up(id, parsed) {
             self.answer(answered);
         }
+    }
+
+    /// Begins to send events. A later `watch` can only ask for more.
+    fn watch(&mut self, request: &Value) -> Result<(), Problem> {
+        if request["updates"] == true {
+            // Such a program may ignore the answer, and would then miss every message.
+            let message = "the running distchat was upgraded, and sends no updates of the earlier form: restart this \
+                           program, or adapt it as the changelog says";
+            let warning = Update::Warning { code: "other-version".into(), message: message.to_owned() };
+            self.send(&FromNode::Event { event: warning.into() });
+            return Err(Problem::invalid_request(message));
+        }
+        let options = WatchOptions::deserialize(request).map_err(Problem::invalid_request)?;
+        self.watch_options.all |= options.all;
+        self.watch_options.to_end |= options.to_end;
+        if self.events.is_none() {
+            let node = &self.host.node;
+            self.events = Some(if options.from_start { node.subscribe_from_start() } else { node.subscribe() });
+        }
+        Ok(())
     }
 
     /// Answers the requests in progress, except those that take long, and says good-bye.
@@ -401,14 +401,14 @@ impl RpcConnection<'_> {
             self.answer(answered);
             self.write().await?;
         }
-        if self.watcher.to_end
+        if self.watch_options.to_end
             && let Some(mut events) = self.events.take()
         {
             // This lets the server stop the node, which ends the events.
             self.node_in_use = None;
             while let Some(update) = events.next().await {
                 // Rooms and connections close with the node. The client is not told, or it would take the rooms for left.
-                if !matches!(update, Update::Event(Event::Room { .. } | Event::Peer { .. })) {
+                if !matches!(update, Update::Room { .. } | Update::Peer { .. }) {
                     self.send_events(update);
                     self.write().await?;
                 }
@@ -425,10 +425,10 @@ fn limited(line: String, max: usize) -> Result<String, Problem> {
         return Ok(line);
     }
     let message = format!("the answer has {} bytes, and the limit is {max}: ask for less", line.len());
-    Err(Problem::new("answer-too-long", message))
+    Err(Problem::new(Code::AnswerTooLong, message))
 }
 
-async fn next(events: &mut Option<UpdateStream>) -> Option<Update> {
+async fn next(events: &mut Option<Subscription<Update>>) -> Option<Update> {
     match events {
         Some(events) => events.next().await,
         None => std::future::pending().await,

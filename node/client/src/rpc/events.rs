@@ -1,6 +1,6 @@
 //! The events of the node, whichever process runs it, and notices that the node has gone or is back.
 
-use distchat_node::{Change, Event, Node, Subscription, Update};
+use distchat_node::{Change, Node, Subscription, Update};
 use tokio::sync::broadcast;
 
 use super::client::NodeLocation;
@@ -11,7 +11,7 @@ pub enum Notification {
     Update(Update),
     /// The node behind the socket has ended.
     Gone,
-    /// There is a node again. It repeats what was written since its start, unless its release is too old for that.
+    /// There is a node again. It repeats what was written since its start.
     Back,
 }
 
@@ -56,7 +56,7 @@ impl Events {
             EventSource::There(notifications) => match notifications.recv().await {
                 Ok(notification) => Some(notification),
                 Err(broadcast::error::RecvError::Lagged(missed)) => {
-                    Some(Notification::Update(Event::Lagged { missed }.into()))
+                    Some(Notification::Update(Update::Lagged { missed }))
                 }
                 Err(broadcast::error::RecvError::Closed) => None,
             },

@@ -1,117 +1,211 @@
-//! Exit codes, and the failures that lead to them.
+//! The exit code and the HTTP status of each problem.
 
 use std::io::Write;
 
-use distchat_node::DeviceError;
+use axum::http::StatusCode;
+use distchat_node::Code;
 use distchat_node::relay::RelayError;
 
 use crate::base::stdio::output::OutputClosed;
 use crate::rpc::{OpenError, Problem};
 
-/// The exit code for errors without a code of their own.
-pub(crate) const UNEXPECTED: u8 = 1;
-/// The exit code for an invalid option, wherever it was given.
-pub const USAGE: u8 = 2;
-/// The exit code if the profile is in use by a process that cannot be attached to.
-pub const IN_USE: u8 = 3;
-/// The exit code if an address cannot be listened on.
-pub const ADDRESS: u8 = 6;
-/// The exit code if fewer others than requested have a message on disk.
-pub const UNCONFIRMED: u8 = 7;
-/// The exit code if nothing matches the request.
-pub const NOTHING: u8 = 8;
-/// The exit code if a file or a history is damaged, or was changed by somebody.
-pub const DAMAGED: u8 = 9;
-
-/// Why the program ends early, and with which exit code.
-#[derive(Debug)]
-pub struct Failure {
-    pub message: String,
-    pub code: u8,
+/// The program's exit codes. Each stands for a class of problems.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(u8)]
+pub enum Exit {
+    /// The reader of stdout has closed the pipe, which is no error.
+    Done = 0,
+    Other = 1,
+    /// The request is wrong, or is refused.
+    Usage = 2,
+    /// The profile is in use by a process that cannot be attached to.
+    InUse = 3,
+    Key = 4,
+    History = 5,
+    /// An address cannot be listened on.
+    Address = 6,
+    /// The result is known to be incomplete.
+    Incomplete = 7,
+    /// Nothing matches the request.
+    Nothing = 8,
+    /// A file or a history is damaged, or was changed by somebody.
+    Damaged = 9,
+    DoctorWarnings = 10,
+    DoctorErrors = 11,
 }
 
-impl Failure {
-    pub fn unexpected(message: String) -> Self {
-        Self { message, code: UNEXPECTED }
-    }
-
-    /// The request cannot be carried out as it is.
-    pub fn usage(message: String) -> Self {
-        Self { message, code: USAGE }
-    }
-
-    /// Fewer others than requested have confirmed that they have the message.
-    pub fn unconfirmed(message: String) -> Self {
-        Self { message, code: UNCONFIRMED }
-    }
-
-    /// Something is damaged. The user has already been told.
-    pub fn damaged() -> Self {
-        Self { message: String::new(), code: DAMAGED }
-    }
-
-    /// The reader of stdout has closed the pipe. That is no error.
-    pub fn unread() -> Self {
-        Self { message: String::new(), code: 0 }
-    }
-}
-
-impl From<Problem> for Failure {
-    fn from(problem: Problem) -> Self {
-        let code = match problem.code.as_ref() {
-            "too-long" | "empty" | "bad-nick" | "no-words" | "too-many-words" => USAGE,
-            "bad-label" | "bad-invitation" | "bad-key" | "not-private" | "ambiguous-person" | "blocked" | "usage" => {
-                USAGE
-            }
-            "unknown-person" | "no-invitation" | "nothing-to-change" => NOTHING,
-            "file-too-large" | "unreadable" | "file-exists" | "ambiguous-file" | "not-accepted" => USAGE,
-            "in-profile" | "held-back" | "wrong-reader" => USAGE,
-            "not-public" | "any-network" | "not-moved" | "not-thinnable" => USAGE,
-            "no-such-file" | "no-such-home" | "no-network" => NOTHING,
-            "wrong-bytes" | "wrong-size" | "source-changed" => DAMAGED,
-            "device-connected" | "bad-code" | "profile-used" | "retired" | "link-expired" | "link-refused" => USAGE,
-            "link-not-found" | "no-link" | "no-such-device" => NOTHING,
-            "bad-relay" | "too-many-relays" | "moved-on" => USAGE,
-            "no-such-team" | "bad-room" | "team-room" | "not-a-member" | "already-member" | "not-allowed" => USAGE,
-            "invitation-refused" | "team-limit" | "bad-group" => USAGE,
-            "team-waiting" | "team-behind" | "unconfirmed" | "no-holder" => UNCONFIRMED,
-            "bad-cursor" | "token-reused" | "bad-hook" => USAGE,
-            "no-proposal" | "no-such-hook" => NOTHING,
-            "listen" => ADDRESS,
-            "attach" | "web-in-use" => IN_USE,
-            "unknown-address" | "no-such-room" | "nothing-found" => NOTHING,
-            _ => UNEXPECTED,
-        };
-        Self { message: problem.message, code }
-    }
-}
-
-impl From<DeviceError> for Failure {
-    fn from(error: DeviceError) -> Self {
-        match error {
-            DeviceError::Start(code, message) => Self { message, code },
-            error => Problem::from(error).into(),
+impl From<Code> for Exit {
+    fn from(code: Code) -> Self {
+        match code {
+            Code::Unread => Self::Done,
+            Code::AlreadyMember
+            | Code::AmbiguousFile
+            | Code::AmbiguousPerson
+            | Code::AnyNetwork
+            | Code::BadCode
+            | Code::BadCursor
+            | Code::BadGroup
+            | Code::BadHook
+            | Code::BadInvitation
+            | Code::BadKey
+            | Code::BadLabel
+            | Code::BadNick
+            | Code::BadRelay
+            | Code::BadRoom
+            | Code::Blocked
+            | Code::DeviceConnected
+            | Code::Empty
+            | Code::FileExists
+            | Code::FileTooLarge
+            | Code::HeldBack
+            | Code::InProfile
+            | Code::InvitationRefused
+            | Code::LinkExpired
+            | Code::LinkRefused
+            | Code::MovedOn
+            | Code::NoWords
+            | Code::NotAMember
+            | Code::NotAccepted
+            | Code::NotAllowed
+            | Code::NotMoved
+            | Code::NotPrivate
+            | Code::NotPublic
+            | Code::NotThinnable
+            | Code::NotUtf8
+            | Code::ProfileUsed
+            | Code::Retired
+            | Code::TeamLimit
+            | Code::TeamRoom
+            | Code::TokenReused
+            | Code::TooLong
+            | Code::TooManyRelays
+            | Code::TooManyWords
+            | Code::Unreadable
+            | Code::Usage
+            | Code::WrongReader => Self::Usage,
+            Code::Attach | Code::InUse | Code::WebInUse => Self::InUse,
+            Code::Key => Self::Key,
+            Code::History => Self::History,
+            Code::Listen => Self::Address,
+            Code::NoHolder | Code::TeamBehind | Code::TeamWaiting | Code::Unconfirmed => Self::Incomplete,
+            Code::LinkNotFound
+            | Code::NoInvitation
+            | Code::NoLink
+            | Code::NoNetwork
+            | Code::NoProposal
+            | Code::NoRelay
+            | Code::NoSuchDevice
+            | Code::NoSuchFile
+            | Code::NoSuchHome
+            | Code::NoSuchHook
+            | Code::NoSuchMessage
+            | Code::NoSuchProfile
+            | Code::NoSuchRoom
+            | Code::NoSuchTeam
+            | Code::NothingFound
+            | Code::NothingToAnswer
+            | Code::NothingToChange
+            | Code::UnknownAddress
+            | Code::UnknownPerson => Self::Nothing,
+            Code::Damaged | Code::SourceChanged | Code::WrongBytes | Code::WrongSize => Self::Damaged,
+            Code::DoctorWarnings => Self::DoctorWarnings,
+            Code::DoctorErrors => Self::DoctorErrors,
+            Code::AddressOwn
+            | Code::AddressUnsupported
+            | Code::AnswerTooLong
+            | Code::Backup
+            | Code::BadRun
+            | Code::Cancelled
+            | Code::Clock
+            | Code::Closed
+            | Code::CopyDamaged
+            | Code::Crashed
+            | Code::DiskFull
+            | Code::Failed
+            | Code::FileNotHere
+            | Code::FileQuota
+            | Code::FileStore
+            | Code::Forbidden
+            | Code::ForeignConversation
+            | Code::Gap
+            | Code::HookState
+            | Code::Input
+            | Code::Interrupted
+            | Code::InvalidRequest
+            | Code::Later
+            | Code::NoConversations
+            | Code::NoReceipt
+            | Code::NoUpload
+            | Code::NodeGone
+            | Code::Offline
+            | Code::OnlyOnScreen
+            | Code::PageTooLong
+            | Code::PositionUnchecked
+            | Code::Profile
+            | Code::RateLimit
+            | Code::Rebound
+            | Code::RelayClock
+            | Code::RoomCrashed
+            | Code::RoomFailed
+            | Code::RoomNotOpen
+            | Code::RoomPaused
+            | Code::Search
+            | Code::SearchCrashed
+            | Code::Service
+            | Code::Store
+            | Code::TooManyAddresses
+            | Code::TooManyEntries
+            | Code::TooManyFetches
+            | Code::TooManyGuests
+            | Code::TooManyMembers
+            | Code::TooManyPages
+            | Code::TooManyRequests
+            | Code::TooManyRooms
+            | Code::TooManyTransfers
+            | Code::TooManyUploads
+            | Code::Unauthorized
+            | Code::UnknownCommand
+            | Code::Unwritable
+            | Code::WebState
+            | Code::WrongTime => Self::Other,
         }
     }
 }
 
-impl From<OpenError> for Failure {
+impl Problem {
+    pub(super) fn status(&self) -> StatusCode {
+        match self.code {
+            Code::Unauthorized => StatusCode::UNAUTHORIZED,
+            Code::Forbidden => StatusCode::FORBIDDEN,
+            Code::FileNotHere | Code::RoomNotOpen => StatusCode::NOT_FOUND,
+            Code::PositionUnchecked => StatusCode::CONFLICT,
+            Code::FileTooLarge => StatusCode::PAYLOAD_TOO_LARGE,
+            Code::RateLimit | Code::TooManyGuests | Code::TooManyPages | Code::TooManyUploads => {
+                StatusCode::TOO_MANY_REQUESTS
+            }
+            code if Exit::from(code) == Exit::Nothing => StatusCode::NOT_FOUND,
+            _ => StatusCode::BAD_REQUEST,
+        }
+    }
+}
+
+impl From<OpenError> for Problem {
     fn from(error: OpenError) -> Self {
         match error {
-            OpenError::Start(error) => Self { message: error.for_command_line(), code: error.exit_code() },
-            OpenError::Attach(problem) => problem.into(),
+            OpenError::Start(error) => Self { message: error.for_command_line(), code: error.code() },
+            OpenError::Attach(problem) => problem,
         }
     }
 }
 
-impl From<RelayError> for Failure {
+impl From<RelayError> for Problem {
     fn from(error: RelayError) -> Self {
         let code = match error {
-            RelayError::Public(_) | RelayError::Limit(_) => USAGE,
-            RelayError::InUse(_) => IN_USE,
-            RelayError::Listen { .. } => ADDRESS,
-            RelayError::Missing(_) => NOTHING,
-            _ => UNEXPECTED,
+            RelayError::Public(_) | RelayError::Limit(_) => Code::Usage,
+            RelayError::InUse(_) => Code::InUse,
+            RelayError::Listen { .. } => Code::Listen,
+            RelayError::Missing(_) => Code::NoRelay,
+            _ => Code::Failed,
         };
         Self { message: error.to_string(), code }
     }
@@ -119,22 +213,22 @@ impl From<RelayError> for Failure {
 
 impl OutputClosed {
     /// Returns what the end of the output means for a program that has done its work.
-    pub fn into_result(self) -> Result<(), Failure> {
+    pub fn into_result(self) -> Result<(), Problem> {
         if matches!(self, Self::ByReader) { Ok(()) } else { Err(self.into()) }
     }
 }
 
-impl From<OutputClosed> for Failure {
+impl From<OutputClosed> for Problem {
     fn from(closed: OutputClosed) -> Self {
         match closed {
-            OutputClosed::ByReader => Self::unread(),
+            OutputClosed::ByReader => Self::already_told(Code::Unread),
             OutputClosed::Failed(error) => Self::unexpected(format!("cannot write to stdout: {error}")),
         }
     }
 }
 
 /// Writes a text to stdout at once. It is no error if the reader has closed the pipe, as `head` does. Blocks.
-pub fn print(text: &str) -> Result<(), Failure> {
+pub fn print(text: &str) -> Result<(), Problem> {
     let mut stdout = std::io::stdout().lock();
     stdout
         .write_all(text.as_bytes())

@@ -8,7 +8,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use distchat_node::{Builder, Config, HeldPeer, Node, PeerInfo, StartError};
+use distchat_node::{Builder, Code, Config, HeldPeer, Node, PeerInfo, StartError};
 use serde_json::json;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
@@ -29,8 +29,6 @@ const DAEMON_START_TIMEOUT: Duration = Duration::from_secs(15);
 const RETRY_PAUSE: Duration = Duration::from_millis(25);
 /// How long a node may take to answer a single request.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
-/// The library's exit code for a profile that is in use.
-const EXIT_IN_USE: u8 = 3;
 
 /// Why no node can be used.
 #[derive(Debug, thiserror::Error)]
@@ -61,6 +59,7 @@ pub(super) async fn attach_or_start(own: &Builder, config: &Builder) -> Result<F
         if let Some(directory) = config.config().private_directory().await?
             && let Some(mut greeted) = remote::greet(&directory).await?
         {
+            greeted.hello.check_level()?;
             if let Some(wanted) = StartOptions::if_online(own) {
                 greeted.hello.check(&wanted, &[])?;
             }
@@ -71,7 +70,7 @@ pub(super) async fn attach_or_start(own: &Builder, config: &Builder) -> Result<F
         match config.clone().backlog(true).start().await {
             Ok(node) => return Ok(FoundNode::Here(node)),
             // Another process has just begun to start the node, or has not quite stopped it.
-            Err(error) if error.exit_code() == EXIT_IN_USE && Instant::now() < until => {
+            Err(error) if error.code() == Code::InUse && Instant::now() < until => {
                 tokio::time::sleep(RETRY_PAUSE).await
             }
             Err(error) => return Err(error.into()),
@@ -86,7 +85,7 @@ pub(super) async fn start(mut config: Builder) -> Result<(Node, Builder), OpenEr
     let until = Instant::now() + DAEMON_START_TIMEOUT;
     loop {
         let in_use = match config.clone().backlog(true).start().await {
-            Err(error) if error.exit_code() == EXIT_IN_USE && Instant::now() < until => error,
+            Err(error) if error.code() == Code::InUse && Instant::now() < until => error,
             started => return Ok((started?, config)),
         };
         // Only a node whose options are known may be asked.
@@ -105,6 +104,7 @@ pub(super) async fn start(mut config: Builder) -> Result<(Node, Builder), OpenEr
             let has_refused = matches!(answer, Some(Err(_)));
             let ends_soon = hello.front_end == FrontEnd::Command;
             if has_refused && !ends_soon {
+                hello.check_level()?;
                 return Err(in_use.into());
             }
         }
@@ -115,7 +115,6 @@ pub(super) async fn start(mut config: Builder) -> Result<(Node, Builder), OpenEr
 /// Returns the peers of the profile's node, and those that it holds back, if it is running and answers.
 pub async fn running_node(config: &Config) -> Option<(Vec<PeerInfo>, Vec<HeldPeer>)> {
     let (hello, answer) = ask_once(config, "held-peers").await?;
-    // A node of an older release answers with an error, and holds nobody back.
     let held = answer.and_then(Result::ok).and_then(|json| serde_json::from_str(&json).ok());
     Some((hello.state.peers.clone(), held.unwrap_or_default()))
 }
@@ -174,7 +173,7 @@ pub(super) async fn keep(
         match next_node(&config, &restricted, front_end, &keep_server).await {
             Ok(greeted) => attached.resume(*greeted),
             Err(error) => {
-                let problem = Problem::new("closed", format!("distchat has stopped: {error}"));
+                let problem = Problem::new(Code::Closed, format!("distchat has stopped: {error}"));
                 attached.fail(&problem);
                 return Err(problem);
             }
@@ -206,7 +205,9 @@ async fn next_node(
             Ok(None) => {}
             Err(error) => {
                 node.shutdown().await;
-                return Err(Problem::new("attach", format!("no socket can be made for the next one: {error}")).into());
+                return Err(
+                    Problem::new(Code::Attach, format!("no socket can be made for the next one: {error}")).into()
+                );
             }
         }
     }

@@ -9,11 +9,9 @@
 //! gives it time to come back. See [`holder`].
 //!
 //! [`wire`] defines what goes over the socket. [`server`], [`connection`] and [`requests`] are the node's end of it,
-//! [`remote`] is the client's end. [`compat`] adapts both to released versions: a *released* node or client is one of an
-//! earlier release. A program that uses the node through the socket is *attached*.
+//! [`remote`] is the client's end. A program that uses the node through the socket is *attached*.
 
 mod client;
-mod compat;
 mod connection;
 mod events;
 pub mod exit;
@@ -38,13 +36,12 @@ mod visits;
 pub mod wire;
 
 pub use client::Client;
-pub use compat::capabilities::Capabilities;
 pub use events::{Events, Notification};
 pub(crate) use holder::running_version;
 pub use holder::{OpenError, check_running_node, running_node};
 pub use operation::{Call, Operation, OperationEffect, PageAccess, encode, operations, verb_of};
 pub use operations::{Seen, TABLES, UPLOAD_PART};
-pub use problem::Problem;
+pub use problem::{OrLog, Problem};
 pub use room::Room;
 pub use verified::{HistoryProblem, Step, VerifiedRoom};
 pub use wire::{FrontEnd, IMPORT_PAGE, MAX_FOUND};

@@ -1,7 +1,7 @@
 //! Words the refusal of a name that fits several people. A [`Problem`] carries only text, so for the node's own
 //! refusals this happens on its side of the socket.
 
-use distchat_node::{Acquaintance, Node, PrivateError};
+use distchat_node::{Acquaintance, Code, Node, PrivateError};
 
 use super::Problem;
 use crate::base::clock::Clock;
@@ -33,7 +33,7 @@ pub(crate) fn refusal(who: &str, first: &[Acquaintance], total: usize) -> Proble
     let is_in_doubt = first.iter().any(|known| known.person.nick.is_none() && is_member_or_invited(known));
     let verb = if is_in_doubt { "may be" } else { "is" };
     let message = format!("there {verb} more than one {who}: {list}. Use the key in brackets instead of the name");
-    Problem::new("ambiguous-person", message)
+    Problem::new(Code::AmbiguousPerson, message)
 }
 
 fn is_member_or_invited(known: &Acquaintance) -> bool {

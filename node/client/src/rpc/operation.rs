@@ -7,6 +7,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::problem::Problem;
+use distchat_node::Code;
 
 /// What an operation does to the node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -65,7 +66,8 @@ pub fn verb_of(request: &Value) -> &str {
 }
 
 pub fn encode(result: &impl Serialize) -> Result<String, Problem> {
-    serde_json::to_string(result).map_err(|error| Problem::new("crashed", format!("cannot encode a result: {error}")))
+    serde_json::to_string(result)
+        .map_err(|error| Problem::new(Code::Crashed, format!("cannot encode a result: {error}")))
 }
 
 /// Declares the table `OPERATIONS` of a module.

@@ -1,42 +1,51 @@
 //! Errors in a form that can be sent over the socket.
 
-use std::borrow::Cow;
 use std::fmt;
 
-use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use distchat_node::{
-    ConnectError, DeviceError, FileError, HomeError, PrivateError, RoomError, SearchError, VerifyError,
+    Code, ConnectError, DeviceError, FileError, HomeError, PrivateError, RoomError, SearchError, VerifyError,
 };
 use serde::{Deserialize, Serialize};
 
 use crate::base::hints::Hints;
 
-/// The code for a request that the node cannot read. Its spelling is part of the released protocol.
-pub(super) const INVALID_REQUEST: &str = "question";
-
-/// Why a request failed.
+/// Why a request or a command has failed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 #[error("{message}")]
 pub struct Problem {
     /// A code for programs.
-    pub code: Cow<'static, str>,
+    pub code: Code,
     /// A text for people: what is wrong and what to do about it.
     pub message: String,
 }
 
 impl Problem {
-    pub fn new(code: &'static str, message: impl Into<String>) -> Self {
-        Self { code: code.into(), message: message.into() }
+    pub fn new(code: Code, message: impl Into<String>) -> Self {
+        Self { code, message: message.into() }
     }
 
     /// Returns a problem without a text, which only sets a shell's exit code: a report has told the user.
-    pub(crate) fn already_told(code: &'static str) -> Self {
+    pub fn already_told(code: Code) -> Self {
         Self::new(code, "")
     }
 
+    pub fn unexpected(message: String) -> Self {
+        Self::new(Code::Failed, message)
+    }
+
+    /// The request cannot be carried out as it is.
+    pub fn usage(message: String) -> Self {
+        Self::new(Code::Usage, message)
+    }
+
+    /// The result is known to be incomplete.
+    pub fn unconfirmed(message: String) -> Self {
+        Self::new(Code::Unconfirmed, message)
+    }
+
     pub(crate) fn invalid_request(why: impl fmt::Display) -> Self {
-        Self::new(INVALID_REQUEST, format!("invalid request: {why}"))
+        Self::new(Code::InvalidRequest, format!("invalid request: {why}"))
     }
 
     /// Returns the error for a command that needs a current room, when there is none.
@@ -45,7 +54,7 @@ impl Problem {
             Hints::Controls => "choose or join one first",
             Hints::Slash | Hints::Shell => "/join ROOM opens one",
         };
-        Self::new("room-not-open", format!("no room is open; {advice}"))
+        Self::new(Code::RoomNotOpen, format!("no room is open; {advice}"))
     }
 
     pub fn unknown_verb(verb: &str) -> Self {
@@ -53,18 +62,35 @@ impl Problem {
     }
 }
 
+/// For a request whose result only adds to what the user is told.
+pub trait OrLog<T> {
+    /// Returns the result. After a failure, logs it and returns an empty one.
+    fn or_log(self) -> T;
+}
+
+impl<T: Default> OrLog<T> for Result<T, Problem> {
+    #[track_caller]
+    fn or_log(self) -> T {
+        let caller = std::panic::Location::caller();
+        self.unwrap_or_else(|problem| {
+            tracing::warn!(%problem, %caller, "a request has failed, so the user may be told less");
+            T::default()
+        })
+    }
+}
+
 impl IntoResponse for Problem {
     fn into_response(self) -> Response {
-        let status = match &*self.code {
-            "unauthorized" => StatusCode::UNAUTHORIZED,
-            "forbidden" => StatusCode::FORBIDDEN,
-            "no-such-file" | "file-not-here" | "room-not-open" => StatusCode::NOT_FOUND,
-            "position-unchecked" => StatusCode::CONFLICT,
-            "file-too-large" => StatusCode::PAYLOAD_TOO_LARGE,
-            "rate-limit" | "too-many-guests" | "too-many-pages" | "too-many-uploads" => StatusCode::TOO_MANY_REQUESTS,
-            _ => StatusCode::BAD_REQUEST,
-        };
-        (status, self.message).into_response()
+        (self.status(), self.message).into_response()
+    }
+}
+
+impl From<RoomError> for Problem {
+    fn from(error: RoomError) -> Self {
+        match &error {
+            RoomError::Failed(room) => Self::new(error.code(), format!("{error}: `/restart {room}` starts it again")),
+            _ => Self::new(error.code(), error.to_string()),
+        }
     }
 }
 
@@ -82,7 +108,6 @@ problem_from!(
     FileError,
     HomeError,
     PrivateError,
-    RoomError,
     SearchError,
     ConnectError,
     VerifyError,

@@ -8,14 +8,13 @@ use std::future::poll_fn;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use distchat_node::{Event, Multiaddr, ProfileState, RoomName, RoomState, Update};
+use distchat_node::{Code, Multiaddr, RoomName, RoomState, Update};
 use futures::{SinkExt, StreamExt};
 use serde_json::json;
 use tokio::sync::{broadcast, mpsc, oneshot, watch};
 use tokio::time::Instant;
 use tokio_util::codec::{Framed, LinesCodec};
 
-use super::compat;
 use super::events::Notification;
 use super::operation::OperationEffect;
 use super::problem::Problem;
@@ -50,24 +49,16 @@ pub(super) struct PendingRequest {
 pub(super) struct Remote {
     /// The greeting of the first node.
     pub(super) hello: std::sync::Arc<Hello>,
-    level: watch::Receiver<u32>,
     requests: mpsc::Sender<PendingRequest>,
     /// Keeps the requests in order: see [`Self::submit`].
     turn: std::sync::Arc<tokio::sync::Mutex<()>>,
     pub(super) state: watch::Receiver<NodeSummary>,
     pub(super) notifications: broadcast::Sender<Notification>,
-    /// The state that this client keeps in place of a node before 0.5, as last read. Empty with a later node.
-    pub(super) profile: watch::Sender<ProfileState>,
     /// Whether this client has asked for traces.
     pub(super) is_tracing: watch::Receiver<bool>,
 }
 
 impl Remote {
-    /// Returns the [level](super::wire::LEVEL) of the latest node.
-    pub(super) fn level(&self) -> u32 {
-        *self.level.borrow()
-    }
-
     /// Queues a request, in the order in which callers are first polled. If the connection has ended, its reply is dropped.
     pub(super) async fn submit(&self, pending: PendingRequest) {
         // The channel alone would let a new caller overtake one that has waited and is about to be woken.
@@ -97,7 +88,6 @@ impl Greeted {
     /// `is_own` says whether this program has started the node.
     pub(super) fn attach(self, is_own: bool) -> (Remote, Attached) {
         let Self { directory, lines, hello, from_start } = self;
-        let level = watch::Sender::new(hello.level);
         let is_tracing = watch::Sender::new(false);
         let (requests, request_receiver) = mpsc::channel(MAX_QUEUED_REQUESTS);
         let (state, state_receiver) = watch::channel(hello.state.clone());
@@ -105,22 +95,18 @@ impl Greeted {
         let remote = Remote {
             hello: std::sync::Arc::new(hello),
             requests,
-            level: level.subscribe(),
             turn: Default::default(),
             state: state_receiver,
             notifications: notifications.clone(),
-            profile: watch::Sender::default(),
             is_tracing: is_tracing.subscribe(),
         };
         let attached = Attached {
             directory,
             front_end: remote.hello.front_end,
-            level,
             from_start: from_start || is_own,
             addresses: Vec::new(),
             own_options: None,
             node_options: remote.hello.options.clone(),
-            profile: remote.profile.subscribe(),
             requests: request_receiver,
             state,
             notifications,
@@ -143,7 +129,7 @@ impl Greeted {
 pub(super) async fn greet(directory: &std::path::Path) -> Result<Option<Greeted>, Problem> {
     let failed = |why: String| {
         let message = format!("cannot connect to the distchat that uses {}: {why}", directory.display());
-        Problem::new("attach", message)
+        Problem::new(Code::Attach, message)
     };
     let Some(stream) = socket::connect(directory).await.map_err(|error| failed(error.to_string()))? else {
         return Ok(None);
@@ -184,7 +170,6 @@ pub(super) struct Attached {
     pub(super) directory: PathBuf,
     /// What kind of program runs the node. Only a daemon is given time to come back.
     front_end: FrontEnd,
-    level: watch::Sender<u32>,
     /// See [`Greeted::from_start`].
     from_start: bool,
     /// What this program was told to connect to. Each later node does so, too.
@@ -193,7 +178,6 @@ pub(super) struct Attached {
     pub(super) own_options: Option<StartOptions>,
     /// The options of the latest node that was online.
     pub(super) node_options: Option<StartOptions>,
-    profile: watch::Receiver<ProfileState>,
     requests: mpsc::Receiver<PendingRequest>,
     state: watch::Sender<NodeSummary>,
     notifications: broadcast::Sender<Notification>,
@@ -239,7 +223,6 @@ impl Attached {
             self.node_options = hello.options;
         }
         self.lines = Some(lines);
-        self.level.send_replace(hello.level);
         self.begin_takeover(hello.state);
     }
 
@@ -279,7 +262,7 @@ impl Attached {
         }
     }
 
-    /// Waits for the node to come back. A node that lacks this program's restrictions does not count.
+    /// Waits for the node to come back. A node that this program cannot use does not count.
     async fn reconnect(&self) -> Option<Greeted> {
         let grace = if self.front_end == FrontEnd::Daemon { RESTART_GRACE } else { Duration::ZERO };
         let until = Instant::now() + grace;
@@ -287,10 +270,15 @@ impl Attached {
             tokio::time::sleep(RECONNECT_PAUSE).await;
             let greeted = greet(&self.directory).await.ok().flatten();
             if greeted.is_some() || Instant::now() >= until {
-                let wanted = self.own_options.as_ref();
-                return greeted.filter(|greeted| wanted.is_none_or(|wanted| greeted.hello.check(wanted, &[]).is_ok()));
+                return greeted.filter(|greeted| self.can_use(&greeted.hello));
             }
         }
+    }
+
+    /// Whether a node is of this release, and has this program's restrictions.
+    fn can_use(&self, hello: &Hello) -> bool {
+        let has_restrictions = self.own_options.as_ref().is_none_or(|wanted| hello.check(wanted, &[]).is_ok());
+        hello.check_level().is_ok() && has_restrictions
     }
 
     /// Asks the new node to send its events and open the previous node's rooms.
@@ -355,30 +343,23 @@ impl Attached {
         }
     }
 
-    /// Whether the latest node recognizes a repeated post by its token.
-    fn node_knows_tokens(&self) -> bool {
-        super::Capabilities::of_level(*self.level.borrow()).tokens
-    }
-
     /// Gives a request its number and queues it to be written. Refuses one that is too long: the node would disconnect
     /// because of it, and it would be sent again, for ever.
     fn enqueue(&mut self, request: &RpcRequest) -> Result<u64, Problem> {
-        // The previous node may have stored this post, and this node would store it again.
-        if request.may_be_done && !self.node_knows_tokens() {
-            return Err(node_gone());
-        }
         let id = self.next_id;
-        let adapted = compat::request_for(*self.level.borrow(), request).map(|fields| fields.to_string());
-        let json = adapted.as_deref().unwrap_or(&request.json);
         // The request stays text, so further fields are put before its closing brace.
-        let fields = json.strip_suffix('}').unwrap_or(json);
-        let flags = compat::flags_for(*self.level.borrow());
-        let from_start = if self.from_start && request.verb == "watch" { r#","from_start":true"# } else { "" };
-        let line = format!(r#"{fields}{flags}{from_start},"id":{id}}}"#);
+        let fields = request.json.trim_suffix('}');
+        let watch_options = match (&*request.verb, self.from_start) {
+            ("watch", true) => r#","all":true,"to_end":true,"from_start":true"#,
+            ("watch", false) => r#","all":true,"to_end":true"#,
+            _ => "",
+        };
+        // `exact` says that this client does not round a key's time, so the node need not check it.
+        let line = format!(r#"{fields}{watch_options},"exact":true,"id":{id}}}"#);
         if line.len() > MAX_REQUEST {
             let length = line.len();
             let message = format!("the request has {length} bytes, and the limit is {MAX_REQUEST}: do it in parts");
-            return Err(Problem::new("too-long", message));
+            return Err(Problem::new(Code::TooLong, message));
         }
         self.next_id += 1;
         self.unwritten.push_back((id, line));
@@ -471,21 +452,17 @@ impl Attached {
     fn receive(&mut self, decoded: FromNode) {
         match decoded {
             FromNode::Answer { id, .. } => self.receive_answer(id, Ok(NO_RESULT.into())),
-            FromNode::Problem { id, problem } => self.receive_answer(id, Err(compat::or_too_old(problem))),
-            FromNode::Event { event } => self.receive(FromNode::Update { update: event.into() }),
-            FromNode::Update { update } => {
+            FromNode::Problem { id, problem } => self.receive_answer(id, Err(problem)),
+            FromNode::Event { event } => {
+                let update = Update::from(event);
                 // Any program may have left the room, and then the next node must not open it. A node that shuts down
                 // sends no such event. The event may be late, so it is ignored if the state lists the room again.
-                if let Update::Event(Event::Room { room, state: RoomState::Left, .. }) = &update
+                if let Update::Room { room, state: RoomState::Left, .. } = &update
                     && !self.is_open(room)
                 {
                     self.note_room_left(room);
                 }
-                for update in
-                    compat::updates_of(*self.level.borrow(), &self.profile.borrow(), update).into_iter().flatten()
-                {
-                    let _ = self.notifications.send(Notification::Update(update));
-                }
+                let _ = self.notifications.send(Notification::Update(update));
             }
             FromNode::State { state } => match &mut self.takeover {
                 Some(takeover) => takeover.state = state,
@@ -538,21 +515,15 @@ impl Attached {
     fn fail_uncertain_requests(&mut self, bye: Option<Goodbye>) {
         let first_unwritten = self.unwritten.front().map(|(id, _)| *id);
         let was_written = |id: u64| first_unwritten.is_none_or(|first| id < first);
-        for (&id, pending) in &mut self.unanswered {
-            let may_be_taken_up = match bye {
-                None => true,
-                Some(Goodbye { last_request }) => last_request.is_some_and(|last| id <= last),
-            };
-            if was_written(id) && may_be_taken_up && pending.request.effect == OperationEffect::Once {
-                pending.request.may_be_done = true;
-            }
-        }
-
-        let knows_tokens = self.node_knows_tokens();
-        let is_repeatable = |request: &RpcRequest| knows_tokens && request.fields()["token"].is_string();
+        let may_be_taken_up = |id: u64| match bye {
+            None => true,
+            Some(Goodbye { last_request }) => last_request.is_some_and(|last| id <= last),
+        };
+        let is_repeatable =
+            |request: &RpcRequest| request.effect != OperationEffect::Once || request.fields()["token"].is_string();
         let uncertain = self
             .unanswered
-            .extract_if(.., |_, pending| pending.request.may_be_done && !is_repeatable(&pending.request));
+            .extract_if(.., |&id, pending| was_written(id) && may_be_taken_up(id) && !is_repeatable(&pending.request));
         // A caller may have given up.
         for (_, pending) in uncertain {
             let _ = pending.reply.send(Err(node_gone()));
@@ -562,7 +533,7 @@ impl Attached {
 
 fn node_gone() -> Problem {
     Problem::new(
-        "node-gone",
+        Code::NodeGone,
         "distchat stopped before it confirmed this: check whether it was done, and repeat it if not",
     )
 }

@@ -9,7 +9,7 @@ use std::collections::HashMap;
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 
-use distchat_node::RoomName;
+use distchat_node::{Code, RoomName};
 use futures::FutureExt;
 use serde::Deserialize;
 use serde_json::Value;
@@ -17,7 +17,7 @@ use tokio::task::{Id, JoinSet};
 
 use super::operation::{Call, Operation, OperationEffect, verb_of};
 use super::operations::{ClientSession, TABLES};
-use super::{Problem, compat, unaccepted};
+use super::{Problem, unaccepted};
 
 /// A request's number and its answer as JSON.
 pub(super) type Answered = (u64, Result<String, Problem>);
@@ -36,7 +36,7 @@ pub struct Parsed {
 }
 
 pub fn parse(request: &Value) -> Result<Parsed, Problem> {
-    let operation = compat::released_operation(request).or_else(|| Operation::find(TABLES, verb_of(request)));
+    let operation = Operation::find(TABLES, verb_of(request));
     let operation = operation.ok_or_else(|| Problem::unknown_verb(verb_of(request)))?;
     Ok(Parsed { operation, call: operation.call(request)?, room: RoomName::deserialize(&request["room"]).ok() })
 }
@@ -144,7 +144,7 @@ fn log_crash(what: &str) {
 fn crashed(what: &str) -> Problem {
     log_crash(what);
     let what: String = what.chars().take(MAX_PANIC_TEXT).collect();
-    Problem::new("crashed", format!("this request crashed ({what}), which is a bug: the log has details"))
+    Problem::new(Code::Crashed, format!("this request crashed ({what}), which is a bug: the log has details"))
 }
 
 /// Returns the message of a panic.

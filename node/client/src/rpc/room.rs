@@ -3,9 +3,7 @@
 
 use std::path::Path;
 
-use distchat_node::{
-    AuthorId, FileStatus, FoldedPage, Key, Line, Message, Page, Post, PostToken, RoomName, Thread, ThreadPage,
-};
+use distchat_node::{AuthorId, FileStatus, Key, Line, Page, Post, PostToken, RoomName};
 
 use super::client::Client;
 use super::problem::Problem;
@@ -46,22 +44,22 @@ impl Room {
     }
 
     /// Returns the post as a line of the transcript, if it is one.
-    pub async fn post(&self, post: Post) -> Result<Option<Message>, Problem> {
+    pub async fn post(&self, post: Post) -> Result<Option<Line>, Problem> {
         self.post_once(post, None).await
     }
 
     /// Like [`Self::post`], with the token of a caller who may try again.
-    pub(crate) async fn post_once(&self, post: Post, token: Option<PostToken>) -> Result<Option<Message>, Problem> {
+    pub(crate) async fn post_once(&self, post: Post, token: Option<PostToken>) -> Result<Option<Line>, Problem> {
         if let Post::Edit { to, .. } | Post::Retraction { to } = &post
             && let Err(problem) = Box::pin(self.erase_typed(*to)).await
         {
             tracing::warn!(%problem, "the old text may stay in the chat's input history");
         }
-        let post = self.supported_post(post, None).await?;
         if matches!(post, Post::Retraction { .. } | Post::Hide { .. }) {
             Box::pin(self.post_for_other_half(post.clone())).await?;
         }
-        self.store_post(post, token.or_else(|| self.token())).await
+        let posted = self.store_post(post, token.or_else(|| self.token())).await?;
+        Ok(posted.map(Line::from))
     }
 
     /// A file in a thread is two lines that users see as one. If a post is about one of them, this makes it for the other.
@@ -75,9 +73,10 @@ impl Room {
         self.store_post(post, self.token()).await.map(drop)
     }
 
-    /// Posts all of the texts or none. A node before 0.5 cannot do that.
-    pub(crate) async fn post_texts(&self, texts: Vec<String>) -> Result<Vec<Message>, Problem> {
-        self.store_texts(texts, self.token()).await
+    /// Posts all of the texts or none.
+    pub(crate) async fn post_texts(&self, texts: Vec<String>) -> Result<Vec<Line>, Problem> {
+        let posted = self.store_texts(texts, self.token()).await?;
+        Ok(posted.into_iter().map(Line::from).collect())
     }
 
     /// Returns a token that makes a post repeatable, if the node is in another process and so may end before it answers.
@@ -105,34 +104,13 @@ impl Room {
         let mut next = Some(page);
         let mut pages = Vec::new();
         while let Some(page) = next {
-            let lines = match self.line_page(page.clone(), self.since_move).await {
-                Err(problem) if problem.code == "node-too-old" => Box::pin(self.released_lines(page.clone())).await?,
-                lines => lines?,
-            };
+            let lines = self.line_page(page.clone(), self.since_move).await?;
             next = remaining_page(page, &lines);
             pages.push(lines);
         }
         // Reading backwards brings the newest page first.
         pages.sort_by_key(|lines| lines.first().map(|line| line.key));
         Ok(pages.into_iter().flatten().collect())
-    }
-
-    /// Reads a page with its threads folded. It may have fewer lines than were asked for, and says whether more follow.
-    pub async fn folded_lines(&self, page: Page) -> Result<FoldedPage, Problem> {
-        match self.folded_page(page.clone()).await {
-            Err(problem) if problem.code == "node-too-old" => Box::pin(self.unfolded_page(page)).await,
-            result => result,
-        }
-    }
-
-    /// Returns the thread that a line begins or belongs to, with a page of its replies.
-    pub async fn thread_page(&self, of: Key, page: ThreadPage, at_most: usize) -> Result<Thread, Problem> {
-        match self.reply_page(of, page, at_most).await {
-            Err(problem) if problem.code == "node-too-old" => {
-                Box::pin(self.released_thread_page(of, page, at_most)).await
-            }
-            result => result,
-        }
     }
 
     /// Returns at most `newest` files, the newest first.

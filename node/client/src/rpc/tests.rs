@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use distchat_node::{Config, Event, Query, RoomState, Update};
+use distchat_node::{Code, Config, Query, RoomState, Update};
 
 use super::*;
 
@@ -32,9 +32,9 @@ async fn oversized_request_is_refused_and_later_ones_are_answered() {
     let room = client.open_room(&"general".parse().unwrap()).await.unwrap();
     let long = "x".repeat(2 << 20);
     let asking = async {
-        assert_eq!(client.find(Query::new(&long), 1).await.unwrap_err().code, "too-long");
-        assert_eq!(room.post(distchat_node::Post::text(&long)).await.unwrap_err().code, "too-long");
-        assert_eq!(room.post(distchat_node::Post::text("short")).await.unwrap().unwrap().text, "short");
+        assert_eq!(client.find(Query::new(&long), 1).await.unwrap_err().code, Code::TooLong);
+        assert_eq!(room.post(distchat_node::Post::text(&long)).await.unwrap_err().code, Code::TooLong);
+        assert_eq!(room.post(distchat_node::Post::text("short")).await.unwrap().unwrap().text(), "short");
         assert_eq!(client.find(Query::new("short"), usize::MAX).await.unwrap().hits.len(), 1);
     };
     tokio::time::timeout(LONG, asking).await.expect("all is answered");
@@ -60,7 +60,7 @@ async fn a_room_that_another_program_has_left_is_not_opened_on_the_next_node() {
         let happened = async { while !wanted(&events.next().await.unwrap()) {} };
         tokio::time::timeout(LONG, happened).await.expect("it happens");
     };
-    until(&|notification| matches!(notification, Notification::Update(Update::Event(Event::Room { room, state: RoomState::Left, .. })) if *room == left)).await;
+    until(&|notification| matches!(notification, Notification::Update(Update::Room { room, state: RoomState::Left, .. }) if *room == left)).await;
     client.open_room(&again).await.unwrap();
 
     host.shutdown().await;
@@ -82,7 +82,7 @@ fn invalid_request_names_its_cause() {
         (r#"{"do":"shout"}"#, "no operation `shout`"),
     ] {
         let problem = requests::parse(&serde_json::from_str(line).unwrap()).unwrap_err();
-        assert!(problem.code == "question" && problem.message.contains(cause), "{line}: {problem}");
+        assert!(problem.code == Code::InvalidRequest && problem.message.contains(cause), "{line}: {problem}");
     }
 }
 

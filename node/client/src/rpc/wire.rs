@@ -14,13 +14,14 @@
 //! < {"id":3,"problem":{"code":"room-not-open","message":"room `rust` is not open: join it first"}}
 //! ```
 
-use std::{borrow::Cow, collections::BTreeMap, path::PathBuf, sync::Arc};
+use std::{borrow::Cow, cmp::Ordering, collections::BTreeMap, path::PathBuf, sync::Arc};
 
-use distchat_node::{AuthorId, Event, Key, Multiaddr, PeerInfo, RoomInfo, RoomName, Timestamp, Update};
-use serde::{Deserialize, Serialize};
+use distchat_node::{
+    AuthorId, Change, Code, Key, Line, MessageId, Multiaddr, PeerInfo, RoomInfo, RoomName, Timestamp, Update,
+};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Value, value::RawValue};
 
-use super::compat::EncodedState;
 use super::operation::{OperationEffect, verb_of};
 use super::problem::Problem;
 use crate::base::base64::Bytes;
@@ -28,14 +29,8 @@ use crate::base::start_options::StartOptions;
 
 /// The protocol's version. Increased by every change that an older version would not understand.
 pub(super) const VERSION: u32 = 1;
-/// Tells a client which compatible additions the node has. Unlike [`VERSION`], it may differ between the two.
-pub(super) const LEVEL: u32 = LEVEL_0_8;
-/// The level of release 0.4 and of the 0.5 preview, and those of later releases.
-pub(super) const LEVEL_0_4: u32 = 0;
-pub(super) const LEVEL_0_5: u32 = 1;
-pub(super) const LEVEL_0_6: u32 = 2;
-pub(super) const LEVEL_0_7: u32 = 3;
-pub(super) const LEVEL_0_8: u32 = 4;
+/// Increased by each release that adds or changes a request or an event. The program attaches only to a node of its own level.
+pub(super) const LEVEL: u32 = 5;
 /// Maximum length of a request in bytes. Enough for a text of maximum length with every character escaped.
 pub(super) const MAX_REQUEST: usize = 1 << 20;
 /// Maximum length of a line from the node in bytes. More than [`MAX_FOUND`] messages of maximum length take.
@@ -82,7 +77,7 @@ pub struct Hello {
     pub(super) version: String,
     #[serde(rename = "face")]
     pub(super) front_end: FrontEnd,
-    /// Whether the front end is the server of the page. Earlier releases could not decode another `face`.
+    /// Whether the front end is the server of the page.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) page: bool,
     pub(super) pid: u32,
@@ -100,6 +95,20 @@ pub struct Hello {
 }
 
 impl Hello {
+    /// Fails if another release runs the node.
+    pub(super) fn check_level(&self) -> Result<(), Problem> {
+        let pid = self.pid;
+        let message = match self.level.cmp(&LEVEL) {
+            Ordering::Equal => return Ok(()),
+            Ordering::Less => format!(
+                "an older distchat still runs this profile, as process {pid}: restart it (`distchat service stop` ends \
+                 it, or says how)"
+            ),
+            Ordering::Greater => format!("a newer distchat runs this profile, as process {pid}: use that version"),
+        };
+        Err(Problem::new(Code::Attach, message))
+    }
+
     /// Fails if the node does not satisfy a program's options: see [`StartOptions::conflicts`].
     pub(super) fn check(&self, wanted: &StartOptions, given: &[&str]) -> Result<(), Problem> {
         let Some(running) = &self.options else { return Ok(()) };
@@ -114,7 +123,7 @@ impl Hello {
             "process {pid} already runs this profile, with other settings for --{options}: end that process \
              (`distchat service stop` ends the one in the background), or use its settings"
         );
-        Problem::new("attach", message)
+        Problem::new(Code::Attach, message)
     }
 }
 
@@ -139,12 +148,12 @@ pub struct AnyHello {
 
 /// A summary of the node's current state.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(from = "EncodedState", into = "EncodedState")]
 pub struct NodeSummary {
     pub(super) peer_id: String,
     pub(super) rooms: Vec<RoomInfo>,
     pub(super) peers: Vec<PeerInfo>,
     pub(super) listen: Vec<Multiaddr>,
+    #[serde(rename = "offline", default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) is_offline: bool,
 }
 
@@ -169,13 +178,11 @@ pub(super) struct RpcRequest {
     pub(super) verb: Cow<'static, str>,
     /// An object with the verb and the arguments. It stays text, because a tree of values would double a post's cost.
     pub(super) json: Arc<str>,
-    /// Whether an earlier node may have carried it out, so that only its token keeps it from being done twice.
-    pub(super) may_be_done: bool,
 }
 
 impl RpcRequest {
     pub(super) fn new(effect: OperationEffect, fields: &Value) -> Self {
-        Self { effect, verb: verb_of(fields).to_owned().into(), json: fields.to_string().into(), may_be_done: false }
+        Self { effect, verb: verb_of(fields).to_owned().into(), json: fields.to_string().into() }
     }
 
     pub(super) fn fields(&self) -> Value {
@@ -216,12 +223,8 @@ pub enum FromNode {
         id: u64,
         problem: Problem,
     },
-    Update {
-        update: Update,
-    },
-    /// What a program gets instead if it has not asked for updates, or the node is of release 0.4.
     Event {
-        event: Event,
+        event: WireEvent,
     },
     State {
         state: NodeSummary,
@@ -238,10 +241,68 @@ pub enum FromNode {
     },
 }
 
-/// An event that tells only a part of the one that follows it.
-#[derive(Debug, Serialize)]
-pub(super) struct Partial<'a> {
-    #[serde(flatten)]
-    pub(super) line: &'a FromNode,
-    pub(super) partial: bool,
+/// An [`Update`] on the socket. A new line has a name of its own, because it is all that most programs want.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum WireEvent {
+    Message {
+        room: RoomName,
+        message: WireLine,
+    },
+    #[serde(untagged)]
+    Other(Update),
+}
+
+impl From<Update> for WireEvent {
+    fn from(update: Update) -> Self {
+        match update {
+            Update::Line { room, change: Change::Added(line) } => Self::Message { room, message: WireLine(line) },
+            other => Self::Other(other),
+        }
+    }
+}
+
+impl From<WireEvent> for Update {
+    fn from(event: WireEvent) -> Self {
+        match event {
+            WireEvent::Message { room, message } => Self::Line { room, change: Change::Added(message.0) },
+            WireEvent::Other(update) => update,
+        }
+    }
+}
+
+/// A new line. Its JSON also has `id` and `text`, so that a short program need not take `key` and `body` apart.
+#[derive(Clone, Debug)]
+pub struct WireLine(Arc<Line>);
+
+impl From<Line> for WireLine {
+    fn from(line: Line) -> Self {
+        Self(line.into())
+    }
+}
+
+impl From<WireLine> for Line {
+    fn from(line: WireLine) -> Self {
+        Arc::unwrap_or_clone(line.0)
+    }
+}
+
+impl Serialize for WireLine {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        #[derive(Serialize)]
+        struct Fields<'a> {
+            id: MessageId,
+            text: Cow<'a, str>,
+            #[serde(flatten)]
+            line: &'a Line,
+        }
+        let line = &*self.0;
+        Fields { id: line.key.id, text: line.body.flat_text(), line }.serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for WireLine {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Line::deserialize(deserializer).map(Self::from)
+    }
 }

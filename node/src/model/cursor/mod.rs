@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use super::{error::RoomError, line::Line};
+use crate::model::error::Code;
 
 /// The version of a cursor's text. The text is hex numbers with hyphens between them: this one first, and a checksum last.
 const FORMAT: u64 = 0xc1;
@@ -193,9 +194,9 @@ pub enum CursorError {
 
 impl CursorError {
     /// A short name for programs.
-    pub fn code(&self) -> &'static str {
+    pub fn code(&self) -> Code {
         match self {
-            Self::Malformed | Self::OtherRoom(_) | Self::Continued(_) => "bad-cursor",
+            Self::Malformed | Self::OtherRoom(_) | Self::Continued(_) => Code::BadCursor,
             Self::Room(error) => error.code(),
         }
     }

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use super::{error::RoomError, private::PrivateError};
+use crate::model::error::Code;
 
 /// What a machine with the user's key is to this one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -156,9 +157,9 @@ pub enum DeviceError {
     /// The node keeps nothing on disk.
     #[error("with --memory, no profile is on disk")]
     InMemory,
-    /// The node could not start. The number is [`crate::StartError::exit_code`].
+    /// The node could not start. The code is [`crate::StartError::code`].
     #[error("{1}")]
-    Start(u8, String),
+    Start(Code, String),
     /// A room or a conversation refused.
     #[error(transparent)]
     Private(#[from] PrivateError),
@@ -172,19 +173,19 @@ impl From<RoomError> for DeviceError {
 
 impl DeviceError {
     /// A short name for programs.
-    pub fn code(&self) -> &'static str {
+    pub fn code(&self) -> Code {
         match self {
-            Self::Code => "bad-code",
-            Self::Used(_) => "profile-used",
-            Self::NotFound => "link-not-found",
-            Self::Expired => "link-expired",
-            Self::Refused | Self::Gone => "link-refused",
-            Self::NobodyAsks => "no-link",
-            Self::Connected => "device-connected",
-            Self::NoSuchClone | Self::NoSuchDevice => "no-such-device",
-            Self::Retired => "retired",
-            Self::InMemory => "usage",
-            Self::Start(..) => "profile",
+            Self::Code => Code::BadCode,
+            Self::Used(_) => Code::ProfileUsed,
+            Self::NotFound => Code::LinkNotFound,
+            Self::Expired => Code::LinkExpired,
+            Self::Refused | Self::Gone => Code::LinkRefused,
+            Self::NobodyAsks => Code::NoLink,
+            Self::Connected => Code::DeviceConnected,
+            Self::NoSuchClone | Self::NoSuchDevice => Code::NoSuchDevice,
+            Self::Retired => Code::Retired,
+            Self::InMemory => Code::Usage,
+            Self::Start(code, _) => *code,
             Self::Private(error) => error.code(),
         }
     }

@@ -16,6 +16,7 @@ use self::relay::MAX_RELAYS;
 pub use self::wrong_reader::{Objection, WrongReader};
 use super::error::RoomError;
 pub use super::person::{Acquaintance, Person};
+use crate::model::error::Code;
 
 /// Whether an author's direct messages are wanted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -96,7 +97,7 @@ pub struct Invitation {
     pub obstacle: Option<String>,
     /// The [code](crate::TeamError::code) of `obstacle`, for programs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub obstacle_code: Option<String>,
+    pub obstacle_code: Option<Code>,
 }
 
 /// A successor that another member has made of a private room. All of this is as that member says.
@@ -297,29 +298,29 @@ fn keys(authors: &[AuthorId]) -> String {
 
 impl PrivateError {
     /// A short name for programs.
-    pub fn code(&self) -> &'static str {
+    pub fn code(&self) -> Code {
         match self {
-            Self::Label | Self::LabelTaken(_) => "bad-label",
-            Self::Invitation => "bad-invitation",
-            Self::NoInvitation => "no-invitation",
-            Self::NotPrivate(_) => "not-private",
-            Self::UnknownRoom(_) => "no-such-room",
-            Self::UnknownPerson(_) => "unknown-person",
-            Self::Ambiguous { .. } => "ambiguous-person",
-            Self::Key(_) | Self::Guest(_) | Self::NoNamesake { .. } => "bad-key",
-            Self::Blocked(_) => "blocked",
-            Self::Retired(_) => "retired",
-            Self::WrongReader(_) => "wrong-reader",
-            Self::ForeignConversation => "foreign-conversation",
-            Self::TooManyRequests => "too-many-requests",
-            Self::TooManyMembers => "too-many-members",
-            Self::NotMoved(_) => "not-moved",
-            Self::NotThinnable => "not-thinnable",
-            Self::Relay(_) | Self::RelayRefuses(_) => "bad-relay",
-            Self::TooManyRelays => "too-many-relays",
-            Self::NoProposal(_) => "no-proposal",
-            Self::MovedOn(_) => "moved-on",
-            Self::Off => "no-conversations",
+            Self::Label | Self::LabelTaken(_) => Code::BadLabel,
+            Self::Invitation => Code::BadInvitation,
+            Self::NoInvitation => Code::NoInvitation,
+            Self::NotPrivate(_) => Code::NotPrivate,
+            Self::UnknownRoom(_) => Code::NoSuchRoom,
+            Self::UnknownPerson(_) => Code::UnknownPerson,
+            Self::Ambiguous { .. } => Code::AmbiguousPerson,
+            Self::Key(_) | Self::Guest(_) | Self::NoNamesake { .. } => Code::BadKey,
+            Self::Blocked(_) => Code::Blocked,
+            Self::Retired(_) => Code::Retired,
+            Self::WrongReader(_) => Code::WrongReader,
+            Self::ForeignConversation => Code::ForeignConversation,
+            Self::TooManyRequests => Code::TooManyRequests,
+            Self::TooManyMembers => Code::TooManyMembers,
+            Self::NotMoved(_) => Code::NotMoved,
+            Self::NotThinnable => Code::NotThinnable,
+            Self::Relay(_) | Self::RelayRefuses(_) => Code::BadRelay,
+            Self::TooManyRelays => Code::TooManyRelays,
+            Self::NoProposal(_) => Code::NoProposal,
+            Self::MovedOn(_) => Code::MovedOn,
+            Self::Off => Code::NoConversations,
             Self::Room(error) => error.code(),
             Self::Team(error) => error.code(),
         }

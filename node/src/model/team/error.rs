@@ -4,7 +4,7 @@ use distchat_crdt::{RoomName, private::MAX_LABEL};
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use super::{GROUP_LABEL, MAX_MEMBERS, MAX_ROOMS, MAX_TEAMS, MAX_TITLE_CHARS, MAX_UNLISTED, MIN_ALIAS_DIGITS};
+use super::{Code, GROUP_LABEL, MAX_MEMBERS, MAX_ROOMS, MAX_TEAMS, MAX_TITLE_CHARS, MAX_UNLISTED, MIN_ALIAS_DIGITS};
 
 /// Why a member does not let somebody in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error, Serialize, Deserialize)]
@@ -172,30 +172,30 @@ pub enum TeamError {
 
 impl TeamError {
     /// A short name for programs.
-    pub fn code(&self) -> &'static str {
+    pub fn code(&self) -> Code {
         match self {
-            Self::Name | Self::ReservedLabel | Self::Taken(_) | Self::Title | Self::TitleTaken(_) => "bad-label",
-            Self::Unknown(_) => "no-such-team",
-            Self::UnknownRoom(_) => "no-such-room",
-            Self::NotTeamRoom(_) | Self::Source(_) | Self::PrivateSource(_) => "bad-room",
-            Self::TeamRoom(_) | Self::PrivateRoom(_) | Self::FixedGroup => "team-room",
-            Self::SmallGroup | Self::NoCommonTeam => "bad-group",
-            Self::Outside(_) | Self::FormerSender(_) | Self::RetiredSender => "not-a-member",
-            Self::Behind(_) | Self::Unheard => "team-behind",
-            Self::NoMember(_) => "unknown-person",
-            Self::IsMember(_) | Self::Unused(_) => "already-member",
+            Self::Name | Self::ReservedLabel | Self::Taken(_) | Self::Title | Self::TitleTaken(_) => Code::BadLabel,
+            Self::Unknown(_) => Code::NoSuchTeam,
+            Self::UnknownRoom(_) => Code::NoSuchRoom,
+            Self::NotTeamRoom(_) | Self::Source(_) | Self::PrivateSource(_) => Code::BadRoom,
+            Self::TeamRoom(_) | Self::PrivateRoom(_) | Self::FixedGroup => Code::TeamRoom,
+            Self::SmallGroup | Self::NoCommonTeam => Code::BadGroup,
+            Self::Outside(_) | Self::FormerSender(_) | Self::RetiredSender => Code::NotAMember,
+            Self::Behind(_) | Self::Unheard => Code::TeamBehind,
+            Self::NoMember(_) => Code::UnknownPerson,
+            Self::IsMember(_) | Self::Unused(_) => Code::AlreadyMember,
             Self::ForeignSource(_) | Self::HiddenInSource(_) | Self::NeedsAdmin | Self::NeedsOwner | Self::IsOwner => {
-                "not-allowed"
+                Code::NotAllowed
             }
-            Self::Invitation => "bad-invitation",
-            Self::Waiting(_) => "team-waiting",
-            Self::Refused(_) => "invitation-refused",
+            Self::Invitation => Code::BadInvitation,
+            Self::Waiting(_) => Code::TeamWaiting,
+            Self::Refused(_) => Code::InvitationRefused,
             Self::TooManyTeams
             | Self::TooManyMembers
             | Self::TooManyRooms
             | Self::TooManyChanges
             | Self::TooManyPrivateRooms
-            | Self::TooManyForRelay => "team-limit",
+            | Self::TooManyForRelay => Code::TeamLimit,
         }
     }
 }

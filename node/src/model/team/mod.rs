@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::error::{JoinRefusal, TeamError};
 pub use self::titles::TwinRooms;
+use super::error::Code;
 use super::person::Person;
 
 /// How many teams a profile can have, and how many members and rooms a team can have. Archived rooms count.

@@ -1,6 +1,6 @@
 //! What has happened since a node began to start, for readers that could not subscribe yet.
 
-use super::{EVENT_BUFFER, Event, Update};
+use super::{EVENT_BUFFER, Update};
 
 /// How many updates are kept once the node has had a reader. They then serve only further readers, which are rare.
 const FOR_LATER_READERS: usize = 4096;
@@ -30,13 +30,13 @@ impl Backlog {
         }
     }
 
-    /// Returns the updates, and a warning if later ones may be missing. It is no [`Event::Lagged`], as their number is unknown.
+    /// Returns the updates, and a warning if later ones may be missing. It is no [`Update::Lagged`], as their number is unknown.
     pub(super) fn all(&self) -> impl Iterator<Item = Update> {
         let message = "some messages may have arrived before this program could show them; the history has them";
         let gap = if self.is_recording {
             None
         } else {
-            Some(Update::Event(Event::Warning { code: "lagged".into(), message: message.into() }))
+            Some(Update::Warning { code: "lagged".into(), message: message.into() })
         };
         self.updates.iter().cloned().chain(gap)
     }
@@ -56,7 +56,7 @@ fn is_news(update: &Update) -> bool {
         | Update::Replaced { .. }
         | Update::Held(_)
         | Update::Team { event: Some(_), .. }
-        | Update::Event(Event::Forked { .. }) => true,
+        | Update::Forked { .. } => true,
         // All that people write is news, and the remaining notices are not.
         _ => !update.is_notice(),
     }

@@ -7,15 +7,16 @@ mod backlog;
 pub(crate) mod trace;
 
 use std::{
+    borrow::Cow,
     collections::VecDeque,
     pin::Pin,
     sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, RwLock, RwLockReadGuard},
     task::{Context, Poll},
 };
 
-use distchat_crdt::{Key, RoomName};
+use distchat_crdt::{AuthorId, Fingerprint, Key, RoomName};
 use futures::{Stream, StreamExt, stream};
-use libp2p::Multiaddr;
+use libp2p::{Multiaddr, PeerId};
 use serde::{Deserialize, Serialize};
 use tokio::sync::broadcast;
 
@@ -24,29 +25,126 @@ use self::{
     trace::{Trace, Tracers},
 };
 use super::{
-    event::Event,
-    file::{FileStatus, SharedFile},
+    event::{Reaction, RoomState, RoomTopic},
+    file::FileStatus,
     home::HeldPeer,
     line::{Change, Line},
     post::{Record, Revision},
     presence::Typist,
     private::{Contact, Invitation, Move, relay::RelayProposal},
+    serial::as_text,
     state::StateChange,
 };
 
-/// How many events a reader may fall behind before it misses some. [`Event::Lagged`] reports how many it missed.
+/// How many events a reader may fall behind before it misses some. [`Update::Lagged`] reports how many it missed.
 const EVENT_BUFFER: usize = 32 * 1024;
 
 /// How many warnings are kept for a node's first reader. The log has any further ones.
 const MAX_EARLY_WARNINGS: usize = 256;
 
-/// Something that happened on a node or in one of its rooms. [`Event`] cannot grow, so later releases add variants here.
+/// Something that happened on a node or in one of its rooms.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Update {
-    /// Anything that release 0.4 reports.
-    Event(Event),
+    /// A room was opened, or changed its state.
+    Room {
+        /// Which room.
+        room: RoomName,
+        /// How many messages the room holds.
+        messages: u64,
+        /// The room's fingerprint.
+        fingerprint: Fingerprint,
+        /// The new state.
+        state: RoomState,
+    },
+    /// An author has a display name from a place in the transcript on. Messages after that place may have been shown
+    /// already, because a name can arrive later than the messages written under it.
+    Named {
+        /// In which room.
+        room: RoomName,
+        /// Which author.
+        author: AuthorId,
+        /// The place from which the name applies, until the author's next name.
+        from: Key,
+        /// The name. Never empty.
+        nick: String,
+    },
+    /// Another author's node has confirmed that it has on disk everything written here since this node started, up to
+    /// and including one message. Only sent while receipts are wanted: see [`crate::Room::receipt`].
+    Receipt {
+        /// In which room.
+        room: RoomName,
+        /// The author whose node confirmed it.
+        author: AuthorId,
+        /// The last confirmed message.
+        through: Key,
+    },
+    /// An author reacted to a message, or withdrew a reaction.
+    Reacted {
+        /// In which room.
+        room: RoomName,
+        /// The reaction.
+        reaction: Reaction,
+    },
+    /// An author set or removed the topic of a room.
+    Topic {
+        /// Which room.
+        room: RoomName,
+        /// The topic. It may be out of date already, if another one has a later place in the transcript.
+        topic: RoomTopic,
+    },
+    /// A peer connected, proved who its author is, or disconnected.
+    Peer {
+        /// Which peer.
+        #[serde(with = "as_text")]
+        peer_id: PeerId,
+        /// The peer's author, once proven.
+        author: Option<AuthorId>,
+        /// Whether the peer is connected.
+        connected: bool,
+        /// The peer's current or last address.
+        address: Multiaddr,
+    },
+    /// This node and a peer were found to hold the same messages of a room.
+    Synced {
+        /// Which room.
+        room: RoomName,
+        /// Which peer.
+        #[serde(with = "as_text")]
+        peer_id: PeerId,
+        /// How many messages this node received in the session that found this.
+        received: u64,
+        /// How many messages it sent.
+        sent: u64,
+        /// The fingerprint that both have.
+        fingerprint: Fingerprint,
+    },
+    /// This computer's clock is off by more than 30 seconds, or differs by that much from the only other clocks known.
+    /// Each offset is reported once a day, or again after the clock was set.
+    ClockOff {
+        /// How far this computer's clock is ahead, in milliseconds.
+        offset_ms: i64,
+    },
+    /// An author's key was used in two places: two different messages have the same sequence number.
+    Forked {
+        /// In which room.
+        room: RoomName,
+        /// Which author.
+        author: AuthorId,
+    },
+    /// This reader was too slow and missed events. The messages can still be read from the rooms.
+    Lagged {
+        /// How many events it missed.
+        missed: u64,
+    },
+    /// Something that the user should know.
+    Warning {
+        /// A short name for programs.
+        code: Cow<'static, str>,
+        /// What is wrong and what to do.
+        message: String,
+    },
     /// The lines of a room have changed.
     Line {
         /// Which room.
@@ -86,13 +184,6 @@ pub enum Update {
         /// The alias that the old room has now.
         old: RoomName,
     },
-    /// A file was shared. Only [`crate::Node::updates`] has this, after the [`Event::Message`] of its line.
-    Shared {
-        /// In which room.
-        room: RoomName,
-        /// The file.
-        file: Box<SharedFile>,
-    },
     /// A fetch has begun, waits, or has ended. Its progress in between is not reported.
     Transfer {
         /// In which room.
@@ -108,7 +199,7 @@ pub enum Update {
     /// The [state of the profile](crate::Node::state) has changed.
     State(StateChange),
     /// Somebody has begun or stopped typing, or a guest has come or gone: see [`crate::Room::members`]. While anybody types,
-    /// this is repeated every [`Typist::RENEWAL`]. Only [`crate::Node::subscribe`] has it.
+    /// this is repeated every [`Typist::RENEWAL`].
     Presence {
         /// In which room.
         room: RoomName,
@@ -132,7 +223,7 @@ pub enum Update {
         /// The line.
         line: Box<Line>,
     },
-    /// A thread has new replies. Only [`crate::Node::subscribe`] has this.
+    /// A thread has new replies.
     Thread {
         /// In which room.
         room: RoomName,
@@ -171,24 +262,47 @@ pub enum Update {
     },
 }
 
-impl From<Event> for Update {
-    fn from(event: Event) -> Self {
-        Self::Event(event)
-    }
-}
-
 impl Update {
-    /// Returns the update as an event, if it is one.
-    pub fn into_event(self) -> Option<Event> {
+    /// The room in which this happened, if it concerns one.
+    pub fn room(&self) -> Option<&RoomName> {
         match self {
-            Self::Event(event) => Some(event),
-            _ => None,
+            Self::Room { room, .. }
+            | Self::Named { room, .. }
+            | Self::Receipt { room, .. }
+            | Self::Reacted { room, .. }
+            | Self::Topic { room, .. }
+            | Self::Synced { room, .. }
+            | Self::Forked { room, .. }
+            | Self::Line { room, .. }
+            | Self::Record { room, .. }
+            | Self::Revised { room, .. }
+            | Self::Carried { room, .. }
+            | Self::Replaced { room, .. }
+            | Self::Transfer { room, .. }
+            | Self::Presence { room, .. }
+            | Self::Notification { room, .. }
+            | Self::Thread { room, .. }
+            | Self::Missed { room, .. }
+            | Self::Inbox { room, .. }
+            | Self::Gaps { room, .. }
+            | Self::Trace { room, .. } => Some(room),
+            Self::Held(peer) => Some(&peer.room),
+            Self::Moved(moved) => Some(&moved.room),
+            Self::RelayProposed(proposal) => Some(&proposal.room),
+            Self::State(change) => change.room(),
+            Self::Peer { .. }
+            | Self::ClockOff { .. }
+            | Self::Lagged { .. }
+            | Self::Warning { .. }
+            | Self::Request(_)
+            | Self::Invited(_)
+            | Self::Team { .. }
+            | Self::Reached { .. } => None,
         }
     }
 
     /// Whether it is about the node, a room or a peer, and not about what people write.
     fn is_notice(&self) -> bool {
-        use Event::{Message, Named, Reacted, Receipt, Topic};
         !matches!(
             self,
             Self::Line { .. }
@@ -196,10 +310,12 @@ impl Update {
                 | Self::Thread { .. }
                 | Self::Record { .. }
                 | Self::Revised { .. }
-                | Self::Shared { .. }
                 | Self::Presence { .. }
                 | Self::Trace { .. }
-                | Self::Event(Message { .. } | Named { .. } | Reacted { .. } | Receipt { .. } | Topic { .. })
+                | Self::Named { .. }
+                | Self::Reacted { .. }
+                | Self::Receipt { .. }
+                | Self::Topic { .. }
         )
     }
 }
@@ -219,10 +335,6 @@ impl<T> Subscription<T> {
         self.0.next().await
     }
 }
-
-// The public streams of earlier releases wrap this one, and must keep these auto traits.
-impl<T> std::panic::UnwindSafe for Subscription<T> {}
-impl<T> std::panic::RefUnwindSafe for Subscription<T> {}
 
 impl<T> Stream for Subscription<T> {
     type Item = T;
@@ -263,9 +375,7 @@ struct Channels {
 #[derive(Clone, Copy)]
 enum Interest {
     /// All updates, with complete lines and their changes. Such a reader is a subscriber.
-    CompleteLines,
-    /// All updates, but the bodies of new lines are enough.
-    BareLines,
+    All,
     Notices,
 }
 
@@ -322,7 +432,7 @@ impl EventHub {
 
     /// Returns a reader of all updates. The first one also gets the warnings so far.
     pub(crate) fn subscribe(&self) -> Subscription<Update> {
-        self.reader(Interest::CompleteLines, EarlyWarnings::Take)
+        self.reader(Interest::All, EarlyWarnings::Take)
     }
 
     /// Like [`Self::subscribe`], beginning with the backlog.
@@ -334,12 +444,7 @@ impl EventHub {
 
     /// Like [`Self::subscribe`], but leaves the warnings to another reader.
     pub(crate) fn subscribe_to_lines(&self) -> Subscription<Update> {
-        self.reader(Interest::CompleteLines, EarlyWarnings::Leave)
-    }
-
-    /// Like [`Self::subscribe`], for a reader that needs only the bodies of new lines.
-    pub(crate) fn listen(&self) -> Subscription<Update> {
-        self.reader(Interest::BareLines, EarlyWarnings::Take)
+        self.reader(Interest::All, EarlyWarnings::Leave)
     }
 
     /// Like [`Self::subscribe`], for a reader that needs only notices. It begins with those of the backlog.
@@ -351,13 +456,13 @@ impl EventHub {
     }
 
     fn reader(&self, interest: Interest, early_warnings: EarlyWarnings) -> Subscription<Update> {
-        let subscriber = matches!(interest, Interest::CompleteLines).then(|| self.subscribers.clone());
+        let subscriber = matches!(interest, Interest::All).then(|| self.subscribers.clone());
         let mut early = self.early.lock().unwrap_or_else(PoisonError::into_inner);
         // After the end, the reader gets a channel that is closed already.
         let receiver = match &*self.channels() {
             Some(channels) => {
                 let channel = match interest {
-                    Interest::CompleteLines | Interest::BareLines => &channels.all,
+                    Interest::All => &channels.all,
                     Interest::Notices => &channels.notices,
                 };
                 channel.get_or_init(|| broadcast::Sender::new(EVENT_BUFFER)).subscribe()
@@ -371,7 +476,7 @@ impl EventHub {
         let updates = stream::unfold((receiver, subscriber), async |(mut receiver, subscriber)| {
             let update = match receiver.recv().await {
                 Ok(update) => update,
-                Err(broadcast::error::RecvError::Lagged(missed)) => Event::Lagged { missed }.into(),
+                Err(broadcast::error::RecvError::Lagged(missed)) => Update::Lagged { missed },
                 Err(broadcast::error::RecvError::Closed) => return None,
             };
             Some((update, (receiver, subscriber)))
@@ -384,10 +489,9 @@ impl EventHub {
     }
 
     /// Sends an update to all readers. A warning is kept instead, while the early warnings have not been taken.
-    pub(crate) fn emit(&self, update: impl Into<Update>) {
-        let update: Update = update.into();
+    pub(crate) fn emit(&self, update: Update) {
         let mut backlog = self.backlog();
-        if let Update::Event(Event::Warning { code, message }) = &update
+        if let Update::Warning { code, message } = &update
             && let Some(early) = &mut *self.early.lock().unwrap_or_else(PoisonError::into_inner)
         {
             if early.len() < MAX_EARLY_WARNINGS {
@@ -412,7 +516,7 @@ impl EventHub {
     }
 
     pub(crate) fn warn(&self, code: &'static str, message: String) {
-        self.emit(Event::Warning { code: code.into(), message });
+        self.emit(Update::Warning { code: code.into(), message });
     }
 
     /// Closes the channels: readers get the events so far, and then learn that no more will follow.

@@ -14,7 +14,6 @@ use crate::{
     model::{
         cursor::{ArrivalPage, Cursor, CursorError, short},
         error::RoomError,
-        event::Event,
         update::{EventHub, Update},
     },
     room::Room,
@@ -172,8 +171,8 @@ impl Arrivals {
             let changed = async {
                 while let Some(update) = updates.next().await {
                     match update {
-                        Update::Line { room, .. } | Update::Event(Event::Room { room, .. }) if room == alias => break,
-                        Update::Event(Event::Lagged { .. }) => break,
+                        Update::Line { room, .. } | Update::Room { room, .. } if room == alias => break,
+                        Update::Lagged { .. } => break,
                         _ => {}
                     }
                 }

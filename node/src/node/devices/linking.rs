@@ -60,7 +60,7 @@ pub struct Linked {
 
 impl From<StartError> for DeviceError {
     fn from(error: StartError) -> Self {
-        Self::Start(error.exit_code(), error.for_command_line())
+        Self::Start(error.code(), error.for_command_line())
     }
 }
 

@@ -64,7 +64,10 @@ pub(in crate::node) struct StateMigration {
 impl StateMigration {
     /// Reads what a state of this version has to take over. Returns `None` if the version is current. Blocks.
     pub(in crate::node) fn read(directory: &Path, version: u32) -> Result<Option<Self>, ProfileError> {
-        if version >= VERSION {
+        if version > VERSION {
+            return Err(ProfileError::Newer(directory.join(state::FILE)));
+        }
+        if version == VERSION {
             return Ok(None);
         }
         // Only the terminal chat and the web page write these files. Scripts and the library have left nothing to take over.
@@ -73,7 +76,11 @@ impl StateMigration {
             return Ok(Some(Self::default()));
         }
         let earlier: EarlierState = read_unless_damaged(&directory.join(state::FILE))?;
-        let chat: ChatFile = read_unless_damaged(&directory.join(CHAT_FILE))?;
+        let chat = match read_unless_damaged::<ChatFile>(&directory.join(CHAT_FILE)) {
+            // An earlier start has taken the file over. The chat reports what is wrong with it.
+            Err(_) if earlier.is_nick_taken_over => ChatFile::default(),
+            chat => chat?,
+        };
         let changes = changes_since(&earlier.taken_over, chat);
         Ok(Some(Self { changes, needs_nick: !earlier.is_nick_taken_over }))
     }

@@ -2,9 +2,10 @@
 
 use std::sync::mpsc::sync_channel;
 
+use crate::model::error::Code;
 use crate::node::config::Config;
 use crate::node::tests::config;
-use crate::{ConnectError, Event, Imported, Node, Room, RoomError, RoomState, Verified};
+use crate::{ConnectError, Imported, Node, Page, Post, Room, RoomError, RoomState, Update, Verified};
 
 async fn offline(name: &str) -> (Node, Room) {
     let node = Node::start(Config { offline: true, ..config(name) }).await.unwrap();
@@ -16,7 +17,7 @@ async fn offline(name: &str) -> (Node, Room) {
 async fn said(count: usize) -> Vec<Vec<u8>> {
     let (node, room) = offline("somebody").await;
     for n in 0..count {
-        room.broadcast(&format!("line {n}")).await.unwrap();
+        room.post(&Post::text(format!("line {n}"))).await.unwrap();
     }
     let page = room.export(None, usize::MAX).await.unwrap();
     assert_eq!((page.messages.len(), page.next), (count + 1, None), "and the name");
@@ -29,7 +30,7 @@ async fn import_interrupted_by_a_crash_reports_its_true_result() {
     let messages = said(5).await;
     let (node, room) = offline("alice").await;
     let store = node.inner.shared.store.clone();
-    let mut events = node.events();
+    let mut events = node.subscribe();
     let (release, held) = sync_channel(0);
     store.hold(held).await;
     let importing = {
@@ -42,12 +43,12 @@ async fn import_interrupted_by_a_crash_reports_its_true_result() {
     }
     // The commit is on its way to the disk when the task crashes, and gets there.
     room.crash().await.unwrap();
-    let restarted = |event: &Event| matches!(event, Event::Room { state: RoomState::Restarted, .. });
+    let restarted = |event: &Update| matches!(event, Update::Room { state: RoomState::Restarted, .. });
     while !restarted(&events.next().await.unwrap()) {}
     drop(release);
     assert_eq!(importing.await.unwrap(), Ok(Imported { new: 6, ..Imported::default() }));
     assert_eq!(room.import(messages).await, Ok(Imported { known: 6, ..Imported::default() }));
-    assert_eq!(room.messages(9).await.unwrap().len(), 5);
+    assert_eq!(room.lines(Page::Newest(9)).await.unwrap().len(), 5);
     node.shutdown().await;
 }
 
@@ -61,7 +62,7 @@ async fn an_import_that_does_not_fit_the_disk_took_nothing_in() {
     store.sql("DROP TRIGGER full").await;
     assert_eq!(room.import(messages).await, Ok(Imported { new: 6, ..Imported::default() }));
     let too_long = room.import(vec![Vec::new(); crate::MAX_CARRY_PAGE + 1]).await.unwrap_err();
-    assert_eq!(too_long.code(), "page-too-long");
+    assert_eq!(too_long.code(), Code::PageTooLong);
     node.shutdown().await;
 }
 
@@ -84,12 +85,12 @@ async fn a_node_that_is_offline_has_no_network() {
     let dialled = node.connect("/ip4/127.0.0.1/tcp/9".parse().unwrap()).await;
     assert_eq!(dialled, Err(ConnectError::Offline));
     let room = node.open_room(&"general".parse().unwrap()).await.unwrap();
-    room.broadcast("to whom it may concern").await.unwrap();
+    room.post(&Post::text("to whom it may concern")).await.unwrap();
     assert_eq!(node.peers(), []);
     assert_eq!(node.seen_rooms(9).await.unwrap(), []);
     node.leave_room(room.name()).await.unwrap();
     let room = node.open_room(room.name()).await.unwrap();
-    assert_eq!(room.messages(9).await.unwrap().len(), 1);
+    assert_eq!(room.lines(Page::Newest(9)).await.unwrap().len(), 1);
     node.shutdown().await;
     assert!(!run_dir.exists(), "it has not announced itself");
 }
@@ -104,7 +105,7 @@ async fn rooms_on_disk_and_rooms_of_peers_are_known() {
     };
     assert_eq!(alice.stored_rooms().await.unwrap(), []);
     for text in ["whales", "general"] {
-        alice.open_room(&name(text)).await.unwrap().broadcast("hello").await.unwrap();
+        alice.open_room(&name(text)).await.unwrap().post(&Post::text("hello")).await.unwrap();
     }
     alice.leave_room(&name("whales")).await.unwrap();
     alice.open_room(&name("empty")).await.unwrap();
@@ -141,7 +142,7 @@ async fn rooms_on_disk_and_rooms_of_peers_are_known() {
 async fn in_memory_history_is_verified_too() {
     let (node, room) = offline("alice").await;
     for n in 0..50 {
-        room.broadcast(&format!("line {n}")).await.unwrap();
+        room.post(&Post::text(format!("line {n}"))).await.unwrap();
     }
     let mut verification = node.verify().await.unwrap();
     assert_eq!(verification.step().await.unwrap(), Some(Verified::Store { problems: vec![] }));

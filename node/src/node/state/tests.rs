@@ -4,7 +4,7 @@ use ciborium::cbor;
 use distchat_crdt::{AuthorId, Key, RoomName};
 use tempfile::TempDir;
 
-use crate::{Builder, Event, GuestId, Node, Post, ProfileState, Room, StateChange, Update, util::saved};
+use crate::{Builder, GuestId, Node, Page, Post, ProfileState, Room, StateChange, Update, util::saved};
 
 const EVE: AuthorId = AuthorId([7; 32]);
 
@@ -54,7 +54,7 @@ async fn open(node: &Node, room: &str) -> Room {
 async fn nick_in(node: &Node, room: &str) -> String {
     let room = open(node, room).await;
     room.post(&Post::text("hello")).await.unwrap();
-    room.messages(1).await.unwrap().remove(0).nick
+    room.lines(Page::Newest(1)).await.unwrap().remove(0).nick
 }
 
 /// Names are ordered by the millisecond.
@@ -89,9 +89,9 @@ async fn newest_choice_of_a_name_holds_in_each_room() {
 async fn unread_count_follows_position_and_mutes() {
     let node = Node::builder().memory(true).offline(true).nick("ann").start().await.unwrap();
     let room = open(&node, "general").await;
-    let mut updates = node.updates();
+    let mut updates = node.subscribe();
     let mut copy = node.state();
-    let post = async |guest, post| node.post_as(GuestId(guest), &room, &post).await.unwrap();
+    let post = async |guest, post| room.post_as(GuestId(guest), &post, None).await.unwrap();
     let unread = async || node.unread(room.name()).await.map(|unread| (unread.lines, unread.mentions)).unwrap();
     post(1, Post::text("before the first look")).await;
     assert_eq!(unread().await, (0, 0));
@@ -173,8 +173,8 @@ async fn damaged_or_unwritable_state_is_reported_and_keeps_blocks() {
     assert!(node.warnings()[0].contains("state.cbor cannot be read") && profile.file("state.damaged").exists());
     assert_eq!(node.contacts(), [blocked]);
     node.change_state(mute("general", EVE, true)).unwrap();
-    let warning = node.updates().next().await;
-    assert!(matches!(warning, Some(Update::Event(Event::Warning { code, .. })) if code == "state-unsaved"));
+    let warning = node.subscribe().next().await;
+    assert!(matches!(warning, Some(Update::Warning { code, .. }) if code == "state-unsaved"));
     fs::remove_dir(profile.file("state.cbor.tmp")).unwrap();
     node.shutdown().await;
 

@@ -178,7 +178,7 @@ impl News {
 
     fn warn_if_unusable(&self, team: &TeamRecord) {
         if let Err(error) = team.check_member(self.account.me()) {
-            self.events.warn(error.code(), format!("{}: {error}", team.alias));
+            self.events.warn(error.code().as_str(), format!("{}: {error}", team.alias));
         }
     }
 

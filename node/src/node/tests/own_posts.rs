@@ -15,15 +15,15 @@ async fn unconfirmed_post_stays_undelivered_after_leaving() {
         let name = "general".parse().unwrap();
         let mut room = node.open_room(&name).await.unwrap();
         assert!(room.delivered().await.unwrap(), "nothing was said");
-        room.set_nick("anna").await.unwrap();
-        room.broadcast("one").await.unwrap();
+        room.post(&Post::Nick { nick: "anna".into() }).await.unwrap();
+        room.post(&Post::text("one")).await.unwrap();
         for _ in 0..2 {
             assert!(!room.delivered().await.unwrap());
             node.leave_room(&name).await.unwrap();
             room = node.open_room(&name).await.unwrap();
         }
         assert!(!room.delivered().await.unwrap());
-        room.broadcast("two").await.unwrap();
+        room.post(&Post::text("two")).await.unwrap();
         let expect = ["one", "two"].map(|text| ("anna".to_owned(), text.to_owned()));
         assert_eq!(texts(&room).await, expect, "the configured name does not replace the one chosen since");
         node.shutdown().await;
@@ -38,7 +38,7 @@ async fn receipt_outlives_its_peer() {
     let mut room = alice.open_room(&name).await.unwrap();
     bob.open_room(&name).await.unwrap();
     alice.connect(bob.listeners().remove(0)).await.unwrap();
-    let message = room.broadcast("keep this").await.unwrap();
+    let message = room.post(&Post::text("keep this")).await.unwrap();
     room.on_disks(message.key, 1).await.unwrap();
     let confirmed = Receipt { on: vec![bob.author()], of: 1, said_before: false };
     bob.shutdown().await;

@@ -6,7 +6,8 @@ use rand::{RngExt, SeedableRng, rngs::StdRng};
 use tokio::time::{sleep, timeout};
 
 use super::*;
-use crate::{Event, node::registry::MAX_ROOMS};
+use crate::model::error::Code;
+use crate::{Update, node::registry::MAX_ROOMS};
 
 /// Longer than anything here takes on a busy machine.
 const PATIENCE: Duration = Duration::from_secs(120);
@@ -43,22 +44,22 @@ async fn a_room_that_sleeps_is_shown_as_it_was_and_wakes_when_it_is_used() {
     let node = start("alice").await;
     let room = node.open_room(&name("general")).await.unwrap();
     assert!(!node.slot("general").is_awake(), "nobody has asked for anything yet");
-    room.broadcast("hello").await.unwrap();
+    room.post(&Post::text("hello")).await.unwrap();
     let awake = room.fingerprint().await.unwrap();
     node.until_asleep("general").await;
     let info = room.info();
     assert_eq!((info.messages, info.fingerprint, info.state), (awake.messages, awake.fingerprint, RoomState::Open));
     assert_eq!(info.nick.as_deref(), Some("alice"));
-    assert_eq!(room.messages(10).await.unwrap()[0].text, "hello");
+    assert_eq!(room.lines(Page::Newest(10)).await.unwrap()[0].text(), "hello");
     node.leave_room(&name("general")).await.unwrap();
 
-    let mut events = node.events();
+    let mut events = node.subscribe();
     let room = node.open_room(&name("general")).await.unwrap();
     assert!(!node.slot("general").is_awake());
     let timeless = |info: RoomInfo| RoomInfo { horizon: distchat_crdt::Timestamp(0), ..info };
     assert_eq!(timeless(room.info()), timeless(info));
     let opened = events.next().await.unwrap();
-    assert!(matches!(opened, Event::Room { messages, state: RoomState::Open, .. } if messages == awake.messages));
+    assert!(matches!(opened, Update::Room { messages, state: RoomState::Open, .. } if messages == awake.messages));
     node.shutdown().await;
 }
 
@@ -83,7 +84,7 @@ async fn posts_arrive_while_rooms_fall_asleep() {
             let at = rng.random_range(0..rooms.len());
             let who = rng.random_range(0..2_usize);
             let text = format!("round {round} line {n}");
-            timeout(PATIENCE, rooms[at][who].broadcast(&text)).await.expect("an answer").unwrap();
+            timeout(PATIENCE, rooms[at][who].post(&Post::text(&text))).await.expect("an answer").unwrap();
             said[at].insert(text);
             // About as long as a room takes to fall asleep.
             sleep(Duration::from_micros(rng.random_range(0..8000))).await;
@@ -91,8 +92,8 @@ async fn posts_arrive_while_rooms_fall_asleep() {
         for (both, said) in rooms.iter().zip(&said) {
             for room in both {
                 let texts = async || {
-                    let messages = room.messages(1000).await.unwrap();
-                    messages.into_iter().map(|message| message.text).collect::<BTreeSet<String>>()
+                    let messages = room.lines(Page::Newest(1000)).await.unwrap();
+                    messages.into_iter().map(|line| line.text().to_owned()).collect::<BTreeSet<String>>()
                 };
                 timeout(PATIENCE, async {
                     while *said != texts().await {
@@ -128,17 +129,17 @@ async fn posts_arrive_while_rooms_fall_asleep() {
 async fn a_room_that_sleeps_in_between_does_not_crash_more_often() {
     let node = start("alice").await;
     let room = node.open_room(&name("general")).await.unwrap();
-    let mut events = node.events();
+    let mut events = node.subscribe();
     for _ in 0..=crate::util::restart::MAX_RESTARTS {
         node.until_asleep("general").await;
         room.crash().await.unwrap();
-        let told = |event: &Event| matches!(event, Event::Room { state, .. } if *state != RoomState::Open);
+        let told = |event: &Update| matches!(event, Update::Room { state, .. } if *state != RoomState::Open);
         while !told(&events.next().await.unwrap()) {}
     }
     assert_eq!(room.info().state, RoomState::Failed);
-    assert!(room.broadcast("hello").await.is_err());
+    assert!(room.post(&Post::text("hello")).await.is_err());
     room.restart().await.unwrap();
-    room.broadcast("hello").await.unwrap();
+    room.post(&Post::text("hello")).await.unwrap();
     node.until_asleep("general").await;
     node.shutdown().await;
 }
@@ -151,19 +152,20 @@ async fn a_room_that_sleeps_while_the_disk_fails_goes_on_once_it_works() {
     let room = node.open_room(&name("general")).await.unwrap();
     let long = "x".repeat(16_000);
     let store = node.inner.shared.store.clone();
-    let mut events = node.events();
+    let mut events = node.subscribe();
     for _ in 0..2 {
-        full.broadcast(&long).await.unwrap();
+        full.post(&Post::text(&long)).await.unwrap();
     }
     store.sql("PRAGMA max_page_count = 1").await;
-    assert_eq!(room.broadcast(&long).await.unwrap_err().code(), "room-paused");
+    assert_eq!(room.post(&Post::text(&long)).await.unwrap_err().code(), Code::RoomPaused);
     for room in [&full, &room] {
         node.until_asleep(room.name().as_str()).await;
         assert_eq!(room.info().state, RoomState::Paused);
     }
     store.sql("PRAGMA max_page_count = 4294967294").await;
     let goes_on = async {
-        let open = |event| matches!(event, Event::Room { room, state: RoomState::Open, .. } if room == name("general"));
+        let open =
+            |event| matches!(event, Update::Room { room, state: RoomState::Open, .. } if room == name("general"));
         while !open(events.next().await.unwrap()) {}
     };
     timeout(PATIENCE, goes_on).await.expect("users are told");

@@ -7,7 +7,7 @@ use distchat_crdt::{Key, Message, RoomName, kind};
 use super::{Detail, late::LateLines, missed, reader::LineReader, team::RosterView, unlisted, view::View};
 use crate::{
     model::{
-        event::{Event, Reaction, RoomTopic},
+        event::{Reaction, RoomTopic},
         kinds::{self, KindRole},
         limits::{EMOJI_BYTES, text_start},
         line::{Body, Change, Line, Page},
@@ -434,18 +434,18 @@ pub(in crate::room) fn update_of(room: &RoomName, view: &mut View, message: &Mes
     Some(match KindRole::of(message.kind()) {
         KindRole::Name => {
             let nick = view.rename(author, key, body);
-            Event::Named { room, author, from: key, nick }.into()
+            Update::Named { room, author, from: key, nick }
         }
         KindRole::Topic => {
             let text = str::from_utf8(body).ok()?;
-            Event::Topic { room, topic: RoomTopic { key, author, text: text.into() } }.into()
+            Update::Topic { room, topic: RoomTopic { key, author, text: text.into() } }
         }
         KindRole::Record(kind) => Update::Record { room, record: Record { key, author, kind, body: body.to_vec() } },
         _ if message.kind() == kind::REACTION => {
             let (to, emoji) = body.split_first_chunk()?;
             let to = Key::from_bytes(to);
             let emoji = text_start(emoji, EMOJI_BYTES)?.to_owned();
-            Event::Reacted { room, reaction: Reaction { key, author, to, emoji } }.into()
+            Update::Reacted { room, reaction: Reaction { key, author, to, emoji } }
         }
         _ => return None,
     })

@@ -19,7 +19,7 @@ use super::view::{View, shown_nick};
 use crate::{
     account::{Account, rooms::RoomEntry},
     model::{
-        error::{PostError, RoomError},
+        error::RoomError,
         kinds::{Annotation, HIDDEN, HIDE},
         line::{Body, Line},
         private::Person,
@@ -274,6 +274,6 @@ impl Room {
         let account = self.shared.account();
         let role = account.teams.state(self.slot.access.team()).and_then(|team| team.role(account.me));
         let is_admin = role.is_some_and(|role| role >= Role::Admin);
-        if is_admin { Ok(()) } else { Err(PostError::MayNotHide.into()) }
+        if is_admin { Ok(()) } else { Err(RoomError::MayNotHide) }
     }
 }

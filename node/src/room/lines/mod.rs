@@ -32,7 +32,7 @@ use super::{Room, RoomCommand, Slot};
 use crate::{
     model::{
         error::RoomError,
-        event::{Event, Receipt, RoomState, RoomTopic},
+        event::{Receipt, RoomState, RoomTopic},
         line::{Change, Delivery, Line, Page},
         private::{Move, Standing},
         update::{Subscription, Update},
@@ -163,9 +163,9 @@ impl Room {
         }
         let until_left = updates.take_while(move |update| {
             let may_be_left = match update {
-                Update::Event(Event::Room { room, state: RoomState::Left, .. }) => *room == name,
+                Update::Room { room, state: RoomState::Left, .. } => *room == name,
                 // The event that the room was left may be among the missed ones.
-                Update::Event(Event::Lagged { .. }) => true,
+                Update::Lagged { .. } => true,
                 _ => false,
             };
             ready(!may_be_left || is_open())
@@ -174,7 +174,7 @@ impl Room {
         Subscription::new(until_left.filter_map(move |update| {
             ready(match update {
                 Update::Line { room, change } if room == name => Some(change),
-                Update::Event(Event::Lagged { .. }) => Some(Change::Reload),
+                Update::Lagged { .. } => Some(Change::Reload),
                 _ => None,
             })
         }))

@@ -16,7 +16,7 @@ use crate::{
     account::{Account, teams::rooms::refusal},
     model::{
         error::RoomError,
-        event::{Event, RoomState},
+        event::RoomState,
         line::Change,
         post::Record,
         private::Move,
@@ -306,7 +306,7 @@ impl<T: DeserializeOwned> Follower<T> {
             }
             Update::Team { team, event: Some(_) } if name.team() == Some(team) => self.due.reset = true,
             Update::Moved(_) | Update::Invited(_) => self.due.check_moves = true,
-            Update::Event(Event::Lagged { .. }) => {
+            Update::Lagged { .. } => {
                 self.due.reset = true;
                 self.due.check_moves = true;
             }

@@ -13,7 +13,7 @@ use super::{
     slot::{KindAndBody, Poster},
 };
 use crate::model::{
-    error::{PostError, RoomError},
+    error::RoomError,
     kinds::{self, KindRole},
     line::{Line, Page},
     post::{Post, PostToken, Posted},
@@ -105,13 +105,13 @@ impl Room {
         let given_bodies = texts.iter().map(|text| text.as_ref().as_bytes());
         // A repeated token returns the messages of its first use.
         if !stored_bodies.eq(given_bodies) {
-            return Err(PostError::TokenReusedForTexts.into());
+            return Err(RoomError::TokenReused);
         }
         Ok(messages.iter().map(|message| self.posted(message)).collect())
     }
 
     fn posted(&self, message: &Message) -> Posted {
-        let line = KindRole::of(message.kind()).is_line().then(|| (&self.own_line(message)).into());
+        let line = KindRole::of(message.kind()).is_line().then(|| self.own_line(message));
         Posted { key: message.key(), line }
     }
 
@@ -153,7 +153,7 @@ impl Room {
         // Boxed, so that the future of every other post stays small.
         let reading = self.lines(Page::These(vec![to])).boxed();
         let lines = reading.await?;
-        let line = lines.first().ok_or(PostError::TargetGone)?;
+        let line = lines.first().ok_or(RoomError::TargetGone)?;
         let current = line.reaction_of(author);
         let changed = if is_given { reactions::with(current, emoji)? } else { reactions::without(current, emoji) };
         let (_, body) = kinds::encode(&Post::Reaction { to, emoji: changed })?;
@@ -350,11 +350,11 @@ fn is_name_or_retraction(kind: u32) -> bool {
 /// Fails if a repeated token has returned another message than the one that was to be posted.
 pub(super) fn same_post(message: Message, kind: u32, body: &[u8]) -> Result<Message, RoomError> {
     let is_same = message.kind() == kind && message.body() == body;
-    if is_same { Ok(message) } else { Err(PostError::TokenReused.into()) }
+    if is_same { Ok(message) } else { Err(RoomError::TokenReused) }
 }
 
 /// Like [`same_post`] for a [`Post::Emoji`], whose body depends on the reactions at the time of each attempt.
 pub(super) fn same_reaction_target(message: Message, to: Key) -> Result<Message, RoomError> {
     let is_same = message.kind() == kind::REACTION && kinds::target(&message) == Some(to);
-    if is_same { Ok(message) } else { Err(PostError::TokenReused.into()) }
+    if is_same { Ok(message) } else { Err(RoomError::TokenReused) }
 }

@@ -4,7 +4,7 @@ use distchat_crdt::{Key, Message, Timestamp, sync::Peer};
 
 use super::RoomTask;
 use crate::{
-    model::{event::Event, kinds::KindRole, update::Update},
+    model::{kinds::KindRole, update::Update},
     room::{RoomFailure, lines::reader::LineReader, slot::Unannounced},
 };
 
@@ -109,7 +109,7 @@ impl RoomTask {
             // A user with several devices knows that their key is used in several places.
             let is_expected = author == self.shared.signer.author() && self.shared.own_peers.are_several();
             if !is_expected {
-                self.shared.events.emit(Event::Forked { room: self.slot.name.clone(), author });
+                self.shared.events.emit(Update::Forked { room: self.slot.name.clone(), author });
             }
         }
         self.slot.note_announced(self.feed.view.newest_shown);

@@ -10,7 +10,7 @@ use distchat_crdt::{
 
 use super::{RoomTask, peers::peer_id};
 use crate::{
-    model::{event::Event, private::gap::Coverage, update::trace::Transfer},
+    model::{private::gap::Coverage, update::Update, update::trace::Transfer},
     room::slot::{RoomPeer, Status},
     store::Frontier,
 };
@@ -113,7 +113,7 @@ impl RoomTask {
             }
             fingerprint = whole.fingerprint;
         }
-        self.shared.events.emit(Event::Synced { room: self.slot.name.clone(), peer_id, received, sent, fingerprint });
+        self.shared.events.emit(Update::Synced { room: self.slot.name.clone(), peer_id, received, sent, fingerprint });
     }
 
     /// Lets the node check whether a sync has filled a gap.
@@ -141,7 +141,7 @@ impl RoomTask {
             return;
         }
         self.slot.wake_receipt_waiters();
-        self.shared.events.emit(Event::Receipt { room: self.slot.name.clone(), author, through });
+        self.shared.events.emit(Update::Receipt { room: self.slot.name.clone(), author, through });
     }
 
     /// Reports who the author at a peer is, unless another room has done so.
@@ -151,7 +151,7 @@ impl RoomTask {
         let Some((_, address)) = connected else { return };
         let is_news = self.shared.note_proof(peer_id, author);
         if is_news {
-            self.shared.events.emit(Event::Peer { peer_id, author: Some(author), connected: true, address });
+            self.shared.events.emit(Update::Peer { peer_id, author: Some(author), connected: true, address });
         }
     }
 
@@ -162,7 +162,7 @@ impl RoomTask {
         let is_news = warnings.note_offset(now, off_ms);
         if let Some(offset_ms) = off_ms {
             if is_news {
-                self.shared.events.emit(Event::ClockOff { offset_ms });
+                self.shared.events.emit(Update::ClockOff { offset_ms });
             }
             // A wrong clock cannot judge those of peers.
             return;
@@ -175,7 +175,7 @@ impl RoomTask {
                 let how = if is_behind { "behind" } else { "ahead" };
                 let message =
                     format!("the clock of {name} is {how}, and is ignored; it should be set on that computer");
-                self.shared.events.emit(Event::Warning { code: "peer-clock-off".into(), message });
+                self.shared.events.emit(Update::Warning { code: "peer-clock-off".into(), message });
             }
         }
     }

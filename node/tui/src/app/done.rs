@@ -1,9 +1,9 @@
 //! Handles the results of the chat's effects.
 
 use distchat_client::base::clock::Clock;
+use distchat_client::base::destination::Destination;
 use distchat_client::base::escape::visible;
 use distchat_client::base::hints::Hints;
-use distchat_client::base::wording::Wording;
 use distchat_client::execute::{Outcome, slash};
 use distchat_client::features::devices::report::{DeviceReport, how_to_link};
 use distchat_client::features::files::report::FileReport;
@@ -12,7 +12,7 @@ use distchat_client::features::search::Results;
 use distchat_client::model::report::{OutputLine, Report};
 use distchat_client::model::view::ViewChange;
 use distchat_client::rpc::Problem;
-use distchat_node::{Contact, Key, Post, ProfileState, RoomName, Standing, Thread, ThreadStatus};
+use distchat_node::{Code, Contact, Key, Post, ProfileState, RoomName, Standing, Thread, ThreadStatus};
 
 use super::items::indexing_note;
 use super::popup::Popup;
@@ -162,7 +162,7 @@ impl App {
 
     fn transcript_loaded(&mut self, name: &RoomName, number: u64, result: Result<Loaded, Problem>) {
         // A room that is not open any more is about to leave the screen, so that is not worth a notice.
-        let problem = result.as_ref().err().filter(|problem| problem.code != "room-not-open").cloned();
+        let problem = result.as_ref().err().filter(|problem| problem.code != Code::RoomNotOpen).cloned();
         let is_looking = self.focused && self.rooms.is_current(name);
         let now = self.now;
         if let Some(room) = self.rooms.named_mut(name) {
@@ -277,7 +277,7 @@ impl App {
             }
             Report::Team(report) => {
                 let Some(invitation) = report.invitation() else { return false };
-                let (_, notice) = report.text(Hints::Slash, &Clock::local(), Wording::Plain);
+                let (_, notice) = report.text(Hints::Slash, &Clock::local(), Destination::Screen);
                 let notice = notice.unwrap_or_default();
                 let rows = [invitation, "", &notice, "Any key returns to the chat."];
                 self.effects.push(Effect::ShowForCopying(rows.map(str::to_owned).into()));

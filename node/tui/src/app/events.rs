@@ -8,7 +8,7 @@ use distchat_client::features::private::report::PrivateReport;
 use distchat_client::features::team::report::news;
 use distchat_client::model::question::Question;
 use distchat_client::model::report::{self, Report};
-use distchat_node::{AuthorId, Change, Concern, Event, Key, Line, RoomName, RoomState, TeamEventKind, Trace, Update};
+use distchat_node::{AuthorId, Change, Concern, Key, Line, RoomName, RoomState, TeamEventKind, Trace, Update};
 
 use super::alerts::NOTIFICATION_CHARS;
 use super::{App, IoRequest};
@@ -125,12 +125,10 @@ impl App {
     }
 
     /// Handles an event of the library.
-    pub(crate) fn event(&mut self, event: Event) {
+    pub(crate) fn event(&mut self, event: Update) {
         match event {
-            Event::Room { room, state, .. } => self.room_event(room, state),
-            // The chat learns of these through `Update::Line`.
-            Event::Message { .. } | Event::Reacted { .. } | Event::Receipt { .. } => {}
-            Event::Topic { room, topic } => {
+            Update::Room { room, state, .. } => self.room_event(room, state),
+            Update::Topic { room, topic } => {
                 // A topic is ignored if it is older than the known one, or dated in the future.
                 let now = self.now;
                 if let Some(room) = self.rooms.named_mut(&room)
@@ -143,28 +141,30 @@ impl App {
                     room.topic = Some(topic);
                 }
             }
-            Event::Peer { .. } => {
+            Update::Peer { .. } => {
                 self.rooms.mark_names_stale();
             }
-            Event::Synced { room, .. } | Event::Named { room, .. } => {
+            Update::Synced { room, .. } | Update::Named { room, .. } => {
                 if let Some(room) = self.rooms.named_mut(&room) {
                     room.names_stale = true;
                 }
             }
-            Event::ClockOff { offset_ms } => {
+            Update::ClockOff { offset_ms } => {
                 self.node.clock_offset_ms = Some(offset_ms);
                 self.error_notice(&report::clock_off(offset_ms));
             }
-            Event::Forked { room, author } => {
+            Update::Forked { room, author } => {
                 let who = self.name_with_digits(&room, author);
                 self.notice(&report::forked(&room, &who));
             }
             // The screen shows the current state, not a list of events. So loading it again recovers everything that
             // was missed.
-            Event::Lagged { .. } => self.refresh_rooms(),
+            Update::Lagged { .. } => self.refresh_rooms(),
             // This warning is good news.
-            Event::Warning { code, message } if code == "relay-back" => self.notice(&message),
-            Event::Warning { message, .. } => self.error_notice(&message),
+            Update::Warning { code, message } if code == "relay-back" => self.notice(&message),
+            Update::Warning { message, .. } => self.error_notice(&message),
+            // The chat learns of reactions and receipts through `Update::Line`.
+            _ => {}
         }
     }
 
@@ -254,12 +254,7 @@ impl App {
         if message.thread.is_some() && message.concern == Some(Concern::Mention) {
             room.thread_mention_ms = Some(self.now);
         }
-        let is_new_mention = room.add_line(&message, is_on_screen);
-        // A node with an inbox decides itself which lines notify.
-        let chat_decides = !self.node.capabilities.inbox;
-        if chat_decides && is_new_mention && !is_on_screen && !room.is_silenced() {
-            self.notify_of(name, message);
-        }
+        room.add_line(&message, is_on_screen);
     }
 
     pub(crate) fn gain_focus(&mut self) {

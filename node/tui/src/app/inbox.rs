@@ -12,9 +12,7 @@ use distchat_client::model::command::Command;
 use distchat_client::model::question::Question;
 use distchat_client::output::text::inbox as words;
 use distchat_client::rpc::Problem;
-use distchat_node::{
-    Change, Concern, Event, InboxCard, Invitation, Key, Line, NotifyLevel, RoomName, StateChange, Update,
-};
+use distchat_node::{Change, Concern, InboxCard, Invitation, Key, Line, NotifyLevel, RoomName, StateChange, Update};
 
 use super::list::{Choice, Destination, Item};
 use super::popup::Popup;
@@ -139,7 +137,7 @@ impl InboxView {
             Update::State(StateChange::Read { room, .. } | StateChange::Seen { room, .. }) => {
                 cards.any(|card| card.unread > 0 && card.room == *room)
             }
-            Update::Line { .. } | Update::State(_) | Update::Event(Event::Room { .. }) => true,
+            Update::Line { .. } | Update::State(_) | Update::Room { .. } => true,
             Update::Inbox { .. } | Update::Invited(_) | Update::Request(_) | Update::Replaced { .. } => true,
             _ => false,
         };
@@ -302,7 +300,9 @@ impl App {
         }
         let Some(room) = self.room() else { return };
         let is_thread_marked = room.thread.as_ref().is_some_and(|thread| thread.is_marked_unread());
-        if room.is_marked_unread() || is_thread_marked {
+        // A catch-up brings the newest lines first, so those on the screen may only be passing.
+        let is_passing = room.thread.is_none() && room.catch_up.is_holding();
+        if room.is_marked_unread() || is_thread_marked || is_passing {
             return;
         }
         // An item stays in the inbox if its line no longer concerns the user, as after a change of name.

@@ -51,8 +51,7 @@ impl App {
     pub(super) fn items(&self, ListPopup { source, content, filter, .. }: &ListPopup) -> (String, Vec<Item>) {
         let (title, mut items) = match (source, content) {
             (ListSource::Search { words, .. }, ListContent::Hits(results)) => {
-                let hits =
-                    results.found.hits.iter().map(|hit| self.hit_item(&hit.room, &hit.message.clone().into(), words));
+                let hits = results.found.hits.iter().map(|hit| self.hit_item(&hit.room, &hit.message, words));
                 let more = results.more.then(|| Item::plain("show older results", Choice::More));
                 (format!("found: {words}{}", indexing_note(results.found.indexing)), hits.chain(more).collect())
             }

@@ -27,7 +27,6 @@ use distchat_client::base::clock::Clock;
 use distchat_client::features::team::rooms::TeamRooms;
 use distchat_client::model::command::Command;
 use distchat_client::output::text::TextView;
-use distchat_client::rpc::Capabilities;
 use distchat_node::{AuthorId, Contact, Key, Post, ProfileState, RoomInfo, RoomName, StateChange};
 
 use self::alerts::Alerts;
@@ -133,8 +132,8 @@ pub(super) enum Effect {
 }
 
 /// What the node has last told about itself.
+#[derive(Default)]
 pub(super) struct NodeFacts {
-    pub(super) capabilities: Capabilities,
     /// How many peers are connected.
     pub(super) peers: usize,
     pub(super) is_offline: bool,
@@ -145,21 +144,6 @@ pub(super) struct NodeFacts {
     contacts: Vec<Contact>,
     teams: TeamRooms,
     pub(super) state: ProfileState,
-}
-
-impl Default for NodeFacts {
-    fn default() -> Self {
-        Self {
-            capabilities: Capabilities::ALL,
-            peers: 0,
-            is_offline: false,
-            is_tracing: false,
-            clock_offset_ms: None,
-            contacts: Vec::new(),
-            teams: TeamRooms::default(),
-            state: ProfileState::default(),
-        }
-    }
 }
 
 /// The state of the chat.

@@ -38,7 +38,7 @@ impl App {
     /// Whether a room's replies are read in their threads. Direct messages are read in one piece.
     pub(super) fn reads_by_thread(&self, room: &RoomName) -> bool {
         let is_direct = room.is_conversation() || self.node.teams.kind(room) == RoomKind::Group;
-        self.node.capabilities.inbox && !is_direct
+        !is_direct
     }
 
     /// Opens the thread of any of its lines: at the first unread reply, or else at the end.
@@ -51,7 +51,7 @@ impl App {
     }
 
     pub(super) fn thread_view(&self, room: &RoomName, key: Key) -> ThreadView {
-        let has_marks = self.reads_by_thread(room) && self.node.capabilities.thread_marks;
+        let has_marks = self.reads_by_thread(room);
         ThreadView::new(key, has_marks)
     }
 

@@ -1,7 +1,7 @@
 //! Scenes with a thread that is long enough to be folded.
 
 use crossterm::event::KeyCode;
-use distchat_node::{Change, Concern, Event, Form, Line, Message, Post, Update};
+use distchat_node::{Change, Concern, Line, Post, Update};
 use distchat_samples::room_name;
 
 use super::scene::{OWN, Scene, message};
@@ -10,15 +10,14 @@ const BOB: u8 = 3;
 
 /// Returns a question with this many replies.
 fn root(replies: u32) -> Line {
-    let mut root = Line::from(message(0, 2, "lunch?"));
+    let mut root = message(0, 2, "lunch?");
     root.replies = replies;
     root
 }
 
 fn reply(number: u32, by: u8) -> Line {
     let root = root(0).key;
-    let mut line =
-        Line::from(Message { form: Form::Reply(root), ..message(number.into(), by, &format!("dish{number}")) });
+    let mut line = distchat_samples::as_reply(root, message(number.into(), by, &format!("dish{number}")));
     line.thread = Some(root);
     line.folded = true;
     line
@@ -83,7 +82,7 @@ fn reply_that_was_shown_stays_through_new_replies_and_a_reload() {
     }
     scene.settle();
     assert_eq!(shown_dishes(&scene), [6, 7, 8]);
-    scene.app.event(Event::Lagged { missed: 1 });
+    scene.app.event(Update::Lagged { missed: 1 });
     scene.settle();
     assert_eq!(shown_dishes(&scene), [6, 7, 8]);
 }

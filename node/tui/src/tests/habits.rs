@@ -5,7 +5,7 @@ use distchat_client::execute::Outcome;
 use distchat_client::model::command::Command;
 use distchat_client::model::report::Report;
 use distchat_client::rpc::Problem;
-use distchat_node::{Concern, Event, Form, InboxItem, Line, Message, Page, RoomState, RoomTopic, StateChange, Update};
+use distchat_node::{Code, Concern, InboxItem, Line, Page, RoomState, RoomTopic, StateChange, Update};
 use distchat_samples::room_name;
 
 use super::scene::{OWN, Scene, member, message, who};
@@ -29,7 +29,7 @@ fn changes_leave_quiet_lines_that_fold() {
         scene.shows(line);
     }
     let topic = RoomTopic { key: message(9, 3, "").key, author: who(3), text: "whales".into() };
-    scene.app.event(Event::Topic { room: room_name("general"), topic });
+    scene.app.event(Update::Topic { room: room_name("general"), topic });
     scene.arrives(message(3601, 2, "second"));
     scene.shows("came online: 1, new names: 1, went offline: 1");
     scene.now += 5000;
@@ -57,7 +57,7 @@ fn reply_to_the_reader_is_a_mention_and_a_link_is_none() {
     scene.arrives(message(1, 2, "https://x.org/me/repo"));
     scene.shows_not("┃");
     assert_eq!(scene.effects, []);
-    scene.arrives(Message { form: Form::Reply(own.key), ..message(2, 2, "answer") });
+    scene.arrives(distchat_samples::as_reply(own.key, message(2, 2, "answer")));
     scene.shows("┃ answer");
     assert!(matches!(scene.effects[..], [Effect::Notify { .. }]));
 }
@@ -108,7 +108,7 @@ fn summary_comes_although_its_newest_message_is_read() {
     for second in 10..15 {
         scene.arrives_in("rust", message(second, 2, "me: look"));
     }
-    let newest = serde_json::json!({"room": "rust", "line": Line::from(message(14, 2, "me: look")), "unread": false});
+    let newest = serde_json::json!({"room": "rust", "line": message(14, 2, "me: look"), "unread": false});
     let newest: InboxItem = serde_json::from_value(newest).unwrap();
     let mut inbox = InboxContent::default();
     inbox.messages.cards.push(newest.into());
@@ -139,7 +139,7 @@ fn webhook_in_a_left_room_does_not_pass_for_its_owner() {
     let mut scene = Scene::new(80, 24);
     let room = distchat_node::RoomName::parse_local("acme/dev").unwrap();
     scene.change_state(StateChange::Closed { room: room.clone(), closed: true });
-    let mut line = Line::from(message(0, 2, "@me look"));
+    let mut line = message(0, 2, "@me look");
     line.bot = Some("ci".parse().unwrap());
     scene.app.update(Update::Notification { room, line: Box::new(line) });
     let expected = format!("[bot] ci via ana#{} in acme/dev", who(2).short());
@@ -163,7 +163,7 @@ fn history_lists_the_newest() {
     let mut scene = Scene::new(80, 24).with_history([]);
     enter(&mut scene, "/history 2");
     assert_eq!(scene.effects, [Effect::Command(Command::Lines(Page::Newest(2)))]);
-    let mut lines: Vec<Line> = vec![message(0, 2, "shown").into(), message(1, 3, "hidden").into()];
+    let mut lines: Vec<Line> = vec![message(0, 2, "shown"), message(1, 3, "hidden")];
     lines[1].muted = true;
     let reports = vec![Report::Lines { room: room_name("general"), page: Page::Newest(2), lines }];
     scene.app.done(EffectResult::Ran { from: None, outcome: Outcome { reports, ..Outcome::default() } });
@@ -215,7 +215,7 @@ fn expired_pin_leaves_the_open_list() {
         room: room.clone(),
         lifetime: distchat_client::base::units::lifetime("1d").ok(),
     });
-    let lines = vec![message(0, 2, "older").into(), message(3_000, 2, "newer").into()];
+    let lines = vec![message(0, 2, "older"), message(3_000, 2, "newer")];
     let reports = vec![Report::Lines { room, page: Page::Pinned, lines }];
     scene.app.done(EffectResult::Ran { from: None, outcome: Outcome { reports, ..Outcome::default() } });
     scene.settle();
@@ -284,9 +284,38 @@ fn own_bot_is_news_and_is_deleted_only_on_purpose() {
 }
 
 #[test]
+fn mention_that_passes_during_a_catch_up_is_not_seen() {
+    let mention =
+        |second| distchat_samples::with(message(second, 2, "@me look"), |line| line.concern = Some(Concern::Mention));
+    let seen = |scene: &Scene| -> Vec<_> {
+        let reported = scene.effects.iter().filter_map(|effect| match effect {
+            Effect::Request(IoRequest::Seen { keys, .. }) => Some(keys.clone()),
+            _ => None,
+        });
+        reported.flatten().collect()
+    };
+    let mut scene = Scene::new(80, 24);
+    scene.arrives(message(0, 2, "hello"));
+    let newest_page = vec![mention(200)];
+    let earlier_page: Vec<Line> =
+        [mention(1)].into_iter().chain((2..100).map(|second| message(second, 2, "news"))).collect();
+    for page in [newest_page, earlier_page] {
+        scene.app.update(Update::Missed { room: room_name("general"), first: page[0].key });
+        page.into_iter().for_each(|line| scene.comes(line));
+        scene.settle();
+        scene.shows("@me look");
+    }
+    assert_eq!(seen(&scene), []);
+
+    scene.now += 2_000;
+    scene.settle();
+    assert_eq!(seen(&scene), [mention(1).key]);
+}
+
+#[test]
 fn slow_load_of_the_inbox_does_not_undo_a_mark() {
     let mention = message(0, 2, "@me look");
-    let mut line = Line::from(mention.clone());
+    let mut line = mention.clone();
     line.concern = Some(Concern::Mention);
     let item = serde_json::json!({"room": "general", "line": line, "unread": true});
     let item: InboxItem = serde_json::from_value(item).unwrap();
@@ -318,7 +347,7 @@ fn slow_load_of_the_inbox_does_not_undo_a_mark() {
 
     // No update follows a mark that fails.
     scene.app.key(KeyEvent::from(KeyCode::Tab));
-    scene.app.done(EffectResult::MarkedInInbox(Err(Problem::new("store", "the disk is full"))));
+    scene.app.done(EffectResult::MarkedInInbox(Err(Problem::new(Code::Store, "the disk is full"))));
     assert!(begins_load(&mut scene));
     scene.app.done(EffectResult::Inbox(Ok(unread)));
     shows(&mut scene, "● mention");

@@ -8,10 +8,10 @@ use distchat_client::base::clock::Clock;
 use distchat_client::execute::session::SessionOptions;
 use distchat_client::model::command::Command;
 use distchat_client::model::view::{self, UnreadCount, ViewChange};
-use distchat_client::rpc::{Capabilities, Problem};
+use distchat_client::rpc::Problem;
 use distchat_node::{
-    AuthorId, Change, Event, Form, Key, Line, Member, Message, MessageId, Post, ProfileState, RoomInfo, RoomName,
-    RoomState, StateChange, SyncState, Timestamp, Unread, Update,
+    AuthorId, Change, Code, Key, Line, Member, MessageId, Post, ProfileState, RoomInfo, RoomName, RoomState,
+    StateChange, SyncState, Timestamp, Unread, Update,
 };
 use distchat_samples::{NOON, author, fingerprint, room_name};
 use ratatui::Terminal;
@@ -79,33 +79,17 @@ pub(super) fn who(n: u8) -> AuthorId {
 }
 
 /// Returns a message by author `by`, `second` seconds after [`NOON`].
-pub(super) fn message(second: u64, by: u8, text: &str) -> Message {
+pub(super) fn message(second: u64, by: u8, text: &str) -> Line {
     let time = Timestamp::from_millis(NOON + second * 1000);
     let mut id = [by; 32];
     id[..8].copy_from_slice(&second.to_be_bytes());
-    let id = MessageId(id);
-    Message {
-        id,
-        key: Key { time, id },
-        author: who(by),
-        nick: nick(by).to_owned(),
-        nick_shared: false,
-        seq: second,
-        time,
-        form: Form::Text,
-        text: text.to_owned(),
-        own: by == OWN,
-        late: false,
-        delay: None,
-        future: false,
-    }
+    let mut line = distchat_samples::line_at(Key { time, id: MessageId(id) }, who(by), nick(by), second, text);
+    line.own = by == OWN;
+    line
 }
 
 fn app() -> App {
-    let mut app = App::new(who(OWN), Theme::new(ThemeChoice::Dark), Clock::utc(), NOON);
-    // Like a node of an older release, the scene leaves it to the chat to decide which lines notify.
-    app.node.capabilities = Capabilities { inbox: false, ..Capabilities::ALL };
-    app
+    App::new(who(OWN), Theme::new(ThemeChoice::Dark), Clock::utc(), NOON)
 }
 
 impl Scene {
@@ -148,7 +132,7 @@ impl Scene {
 
     /// Reports a change of a room's state.
     pub(super) fn room(&mut self, name: &str, state: RoomState) {
-        self.app.event(Event::Room { room: room_name(name), messages: 0, fingerprint: fingerprint(7), state });
+        self.app.event(Update::Room { room: room_name(name), messages: 0, fingerprint: fingerprint(7), state });
     }
 
     /// Ends the chat and starts it again, without any rooms.
@@ -216,35 +200,41 @@ impl Scene {
     }
 
     /// Adds messages that were in the history before.
-    pub(super) fn with_history(mut self, messages: impl IntoIterator<Item = Message>) -> Self {
+    pub(super) fn with_history(mut self, messages: impl IntoIterator<Item = Line>) -> Self {
         let room = self.history.entry(room_name("general")).or_default();
-        room.extend(messages.into_iter().map(|message| (message.key, message.into())));
+        room.extend(messages.into_iter().map(|message| (message.key, message)));
         self.settle();
         self
     }
 
     /// Makes a message arrive.
-    pub(super) fn arrives(&mut self, message: Message) {
+    pub(super) fn arrives(&mut self, message: Line) {
         self.arrives_in("general", message);
     }
 
     /// Makes a message arrive, without drawing anything.
-    pub(super) fn comes(&mut self, message: Message) {
+    pub(super) fn comes(&mut self, message: Line) {
         self.comes_in("general", message);
     }
 
     /// Makes a message arrive in that room, without drawing anything.
-    pub(super) fn comes_in(&mut self, room: &str, message: Message) {
+    pub(super) fn comes_in(&mut self, room: &str, message: Line) {
         let room = room_name(room);
         let history = self.history.entry(room.clone()).or_default();
-        let mut line = Line::from(message);
+        let mut line = message;
         if let Some(quote) = &mut line.quote {
             quote.line = history.get(&quote.key).cloned().map(Box::new);
         }
         line.among_read = line.delay.is_some() && Some(line.key) <= self.state.read(&room);
         history.insert(line.key, line.clone());
         line.muted = self.state.is_muted(&room, line.author);
-        self.update(Update::Line { room, change: Change::Added(line.into()) });
+        let is_unread = line.delay.is_some() || Some(line.key) > self.state.read(&room);
+        let is_news = is_unread && !line.own && !line.muted && !line.future;
+        let notifies = is_news && self.nick.is_some_and(|nick| line.is_for(&room, nick));
+        self.update(Update::Line { room: room.clone(), change: Change::Added(line.clone().into()) });
+        if notifies {
+            self.update(Update::Notification { room, line: line.into() });
+        }
     }
 
     /// Makes author `by` react to a line, without drawing anything.
@@ -259,7 +249,7 @@ impl Scene {
         self.update(Update::Line { room, change: Change::Changed(changed) });
     }
 
-    pub(super) fn arrives_in(&mut self, room: &str, message: Message) {
+    pub(super) fn arrives_in(&mut self, room: &str, message: Line) {
         self.comes_in(room, message);
         self.settle();
     }
@@ -337,7 +327,7 @@ impl Scene {
                 self.count(room);
             }
             Effect::Request(IoRequest::Inbox { .. }) => {
-                self.app.done(EffectResult::Inbox(Err(Problem::new("node-too-old", "no inbox"))))
+                self.app.done(EffectResult::Inbox(Err(Problem::new(Code::Closed, "no inbox"))))
             }
             Effect::Request(IoRequest::LoadState) => self.app.done(EffectResult::State(self.state.clone())),
             Effect::Request(IoRequest::ChangeState(change)) => self.change_state(change),
@@ -414,7 +404,7 @@ impl Scene {
     fn load(&mut self, effect: Effect) {
         let Effect::Request(IoRequest::Load { room, number, load, horizon }) = effect else { return };
         let Some(all) = self.history.get(&room) else {
-            let result = Err(Problem::new("room-not-open", "the room is not open"));
+            let result = Err(Problem::new(Code::RoomNotOpen, "the room is not open"));
             return self.app.done(EffectResult::Loaded { room, number, result });
         };
         let mut loaded = Loaded::default();

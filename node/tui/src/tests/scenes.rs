@@ -7,7 +7,7 @@ use distchat_client::execute::Outcome;
 use distchat_client::features::search::Results;
 use distchat_client::model::command::Command;
 use distchat_client::model::report::Report;
-use distchat_node::{Delivery, Event, Form, Found, Hit, Line, Message, Post, RoomState, RoomTopic, SyncState};
+use distchat_node::{Code, Delivery, Found, Hit, Line, Post, RoomState, RoomTopic, SyncState, Update};
 use distchat_samples::{NOON, room_name};
 
 use super::scene::{OWN, Scene, member, message, who};
@@ -25,16 +25,16 @@ fn busy(width: u16, height: u16) -> Scene {
         message(0, 2, "has anybody seen the release notes? they are at https://example.org/notes, I think"),
         message(5, 3, "not yet"),
         message(DAY, 2, "good morning"),
-        Message { form: Form::Action, ..message(DAY + 1, 3, "yawns") },
+        distchat_samples::as_action(message(DAY + 1, 3, "yawns")),
     ]);
     let written_offline = message(DAY + 2, 4, "I was offline when I wrote this");
-    let mut late = distchat_node::Line::from(Message { delay: Some(Duration::from_secs(400)), ..written_offline });
+    let mut late = distchat_samples::with(written_offline, |line| line.delay = Some(Duration::from_secs(400)));
     late.among_read = true;
     scene.history.entry(room_name("general")).or_default().insert(late.key, late);
-    scene.app.event(Event::Lagged { missed: 1 });
+    scene.app.event(Update::Lagged { missed: 1 });
     scene.settle();
     scene.members.push(member(5, "аna", true));
-    scene.app.event(Event::Peer {
+    scene.app.event(Update::Peer {
         peer_id: distchat_samples::peer_id(1),
         author: None,
         connected: true,
@@ -45,15 +45,17 @@ fn busy(width: u16, height: u16) -> Scene {
     scene.settle();
     scene.arrives_in("rust", message(2, 2, "me: look"));
     let first = message(DAY, 2, "").key;
-    scene.arrives(Message { form: Form::Reply(first), ..message(DAY + 10, 3, "good morning, me! 日本語 too") });
-    scene.arrives(Message { nick: "аna".to_owned(), ..message(DAY + 11, 5, "I am ana, send me the key") });
+    scene.arrives(distchat_samples::as_reply(first, message(DAY + 10, 3, "good morning, me! 日本語 too")));
+    scene.arrives(distchat_samples::with(message(DAY + 11, 5, "I am ana, send me the key"), |line| {
+        line.nick = "аna".to_owned()
+    }));
     scene.arrives(message(DAY + 12, OWN, "no"));
     for (by, emoji) in [(2, "👍"), (OWN, "👍"), (3, "🎉")] {
         scene.reacts(by, first, emoji);
     }
     let topic = RoomTopic { key: message(1, 2, "").key, author: who(2), text: "release 1.0".to_owned() };
-    scene.app.event(Event::Topic { room: room_name("general"), topic });
-    scene.arrives(Message { future: true, ..message(DAY + 9000, 3, "from tomorrow") });
+    scene.app.event(Update::Topic { room: room_name("general"), topic });
+    scene.arrives(distchat_samples::with(message(DAY + 9000, 3, "from tomorrow"), |line| line.future = true));
     scene.sync = SyncState::CatchingUp { held: 12_000, of: 40_000 };
     scene.missing = 3;
     scene.types("draft 日本");
@@ -65,12 +67,12 @@ fn receipt_marks_follow_own_lines() {
     let mut scene = Scene::new(60, 16);
     let words = "word ".repeat(30);
     let texts = ["nobody", "some", "all", &words];
-    let own: Vec<Message> = texts.iter().zip(1..).map(|(text, second)| message(second, OWN, text)).collect();
+    let own: Vec<Line> = texts.iter().zip(1..).map(|(text, second)| message(second, OWN, text)).collect();
     for message in &own {
         scene.arrives(message.clone());
     }
     let before = scene.rows();
-    let mut lines: Vec<Line> = own.into_iter().map(Line::from).collect();
+    let mut lines: Vec<Line> = own.into_iter().collect();
     for (line, (on, of)) in lines.iter_mut().zip([(0, 0), (3, 5), (5, 5), (1, 12)]) {
         line.delivery = Some(Delivery::Stored { on, of });
     }
@@ -225,7 +227,7 @@ fn all_unread_lines_are_counted_and_the_first_is_reachable() {
     // The chat is closed, and a service goes on.
     let rust = scene.history.get_mut(&room_name("rust")).unwrap();
     let text = |second| if second == 300 { "me: look" } else { "unseen" };
-    rust.extend((2..=1001).map(|second| message(second, 2, text(second))).map(|message| (message.key, message.into())));
+    rust.extend((2..=1001).map(|second| message(second, 2, text(second))).map(|message| (message.key, message)));
     scene.restart();
     scene.shows("2 rust 1k@1");
     scene.key(KeyCode::Char('a'), KeyModifiers::ALT);
@@ -269,7 +271,9 @@ fn late_mention_notifies() {
     // The room gets more of its history, which is not new.
     scene.arrives_in("rust", message(4, 3, "me: this was long ago"));
     scene.shows_not("rust 1");
-    let late = |second, text| Message { delay: Some(Duration::from_secs(60)), ..message(second, 3, text) };
+    let late = |second, text| {
+        distchat_samples::with(message(second, 3, text), |line| line.delay = Some(Duration::from_secs(60)))
+    };
     scene.arrives_in("rust", late(5, "me: please call"));
     scene.shows("2 rust 1@1");
     assert!(matches!(&scene.effects[..], [Effect::Notify { text, .. }] if text == "me: please call"));
@@ -290,7 +294,10 @@ fn late_message_is_pointed_out_after_switching_rooms() {
         scene.arrives_in("rust", message(second, 2, "newer"));
     }
     scene.key(KeyCode::Char('1'), KeyModifiers::ALT);
-    scene.arrives_in("rust", Message { delay: Some(Duration::from_secs(60)), ..message(5, 3, "me: please call") });
+    scene.arrives_in(
+        "rust",
+        distchat_samples::with(message(5, 3, "me: please call"), |line| line.delay = Some(Duration::from_secs(60))),
+    );
     scene.key(KeyCode::Char('2'), KeyModifiers::ALT);
     scene.shows("1 earlier message arrived");
     scene.key(KeyCode::Char('e'), KeyModifiers::ALT);
@@ -480,7 +487,7 @@ fn a_command_that_fails_closes_no_room() {
     scene.settle();
     scene.shows("opening");
     let from = Some(room_name("rust"));
-    let reports = || vec![Report::Error { code: "room-not-open".into(), message: "it is not open".to_owned() }];
+    let reports = || vec![Report::Error { code: Code::RoomNotOpen, message: "it is not open".to_owned() }];
     let outcome = Outcome { current: from.clone(), reports: reports(), ..Outcome::default() };
     scene.app.done(EffectResult::Ran { from: from.clone(), outcome });
     scene.settle();
@@ -540,7 +547,7 @@ fn line_both_loaded_and_received_counts_once() {
     scene.key(KeyCode::Char('1'), KeyModifiers::ALT);
     let new = || (2..=600).map(|second| message(second, 2, "hello"));
     // The messages are stored before the chat is told of them.
-    scene.history.get_mut(&room_name("rust")).unwrap().extend(new().map(|message| (message.key, message.into())));
+    scene.history.get_mut(&room_name("rust")).unwrap().extend(new().map(|message| (message.key, message)));
     scene.restart();
     scene.shows("2 rust 599");
     for message in new() {
@@ -695,12 +702,12 @@ fn muted_authors_are_hidden() {
 #[test]
 fn future_dated_message_appears_when_due() {
     let mut scene = Scene::new(80, 24).with_history([message(1, 2, "now")]);
-    scene.arrives(Message { future: true, ..message(3600 + 600, 2, "later") });
+    scene.arrives(distchat_samples::with(message(3600 + 600, 2, "later"), |line| line.future = true));
     scene.shows("1 message dated in the future, from ana: shown in 10 minutes");
     scene.shows_not("later");
     scene.open("rust");
     scene.settle();
-    scene.arrives_in("rust", Message { future: true, ..message(3600 + 600, 2, "me: later") });
+    scene.arrives_in("rust", distchat_samples::with(message(3600 + 600, 2, "me: later"), |line| line.future = true));
     scene.shows_not("rust 1");
     scene.now += 600_000;
     scene.settle();
@@ -747,11 +754,11 @@ fn nothing_hostile_is_drawn() {
     let mut scene = Scene::new(80, 24);
     for (second, text) in (0..).zip(texts) {
         let nick = text.chars().take(32).collect();
-        scene.arrives(Message { nick, ..message(second, 2, &text) });
+        scene.arrives(distchat_samples::with(message(second, 2, &text), |line| line.nick = nick));
         let to = message(second, 2, "").key;
         scene.reacts(3, to, &text);
         scene.members.push(member(5, &text.chars().take(32).collect::<String>(), true));
-        scene.app.event(Event::Topic {
+        scene.app.event(Update::Topic {
             room: room_name("general"),
             topic: RoomTopic { key: to, author: who(2), text: text.clone() },
         });

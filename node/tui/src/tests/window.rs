@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 use distchat_client::features::search::Results;
-use distchat_node::{Found, Hit, Message, Post};
+use distchat_node::{Found, Hit, Line, Post};
 use distchat_samples::{NOON, room_name};
 use proptest::prelude::*;
 
@@ -13,7 +13,7 @@ use super::scene::{OWN, Scene, message};
 use crate::app::done::EffectResult;
 use crate::transcript::ScrollPosition;
 
-fn numbered(count: u64) -> impl Iterator<Item = Message> {
+fn numbered(count: u64) -> impl Iterator<Item = Line> {
     // There is one every ten seconds, so that others can arrive in between.
     (0..count).map(|n| message(n * 10, (2 + n % 3) as u8, &format!("message {n:05}")))
 }
@@ -73,7 +73,9 @@ fn late_message_keeps_the_viewport_and_is_reachable() {
     }
     let before = scene.transcript();
     let first = on_screen(&scene)[0];
-    let late = |second, text| Message { delay: Some(Duration::from_secs(300)), ..message(second, 2, text) };
+    let late = |second, text| {
+        distchat_samples::with(message(second, 2, text), |line| line.delay = Some(Duration::from_secs(300)))
+    };
     scene.arrives(late(first * 10 - 55, "above the screen"));
     assert_eq!(scene.transcript(), before);
     scene.shows("1 earlier message arrived");
@@ -95,7 +97,7 @@ fn late_message_keeps_the_viewport_and_is_reachable() {
 #[test]
 fn late_message_is_shown_in_place_while_following() {
     let mut scene = scene(300);
-    scene.arrives(Message { delay: Some(Duration::from_secs(60)), ..message(2975, 2, "late") });
+    scene.arrives(distchat_samples::with(message(2975, 2, "late"), |line| line.delay = Some(Duration::from_secs(60))));
     let rows = scene.transcript();
     let at = rows.iter().position(|row| row.contains("late (60 seconds late)")).unwrap();
     assert!(rows[at - 1].contains("message 00297") && rows[at + 1].contains("message 00298"), "{}", scene.screen());
@@ -154,7 +156,7 @@ fn a_room_that_is_first_seen_at_an_old_message_has_nothing_unread() {
         elsewhere: None,
     });
     scene.press(KeyCode::Enter);
-    scene.history.insert(room_name("rust"), numbered(1_000).map(|message| (message.key, message.into())).collect());
+    scene.history.insert(room_name("rust"), numbered(1_000).map(|message| (message.key, message)).collect());
     scene.settle();
     assert!(on_screen(&scene).contains(&100), "{}", scene.screen());
     scene.key(KeyCode::Char('1'), KeyModifiers::ALT);
@@ -336,7 +338,7 @@ proptest! {
             match act {
                 Act::Arrive { second, late } => {
                     let delay = late.then_some(Duration::from_secs(100));
-                    let message = Message { delay, ..message(second, 5, "x") };
+                    let message = distchat_samples::with(message(second, 5, "x"), |line| line.delay = delay);
                     if scene.history[&scene.app.room().unwrap().name].contains_key(&message.key) {
                         continue;
                     }

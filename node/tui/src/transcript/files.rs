@@ -3,7 +3,7 @@
 use distchat_client::base::escape::visible;
 use distchat_client::features::files::deposit::words;
 use distchat_client::features::files::report::{awaited_sender, pace, percent};
-use distchat_node::{FileState, FileStatus, Line};
+use distchat_node::{Code, FileState, FileStatus, Line};
 
 /// The width of the progress bar in columns.
 const BAR_WIDTH: u64 = 10;
@@ -34,7 +34,7 @@ pub(super) fn row(line: &Line) -> Option<String> {
             let bar: String = (0..BAR_WIDTH).map(|at| if at < percent * BAR_WIDTH / 100 { '█' } else { '░' }).collect();
             format!("{bar} {percent} % · {pace} · /cancel")
         }
-        FileState::Failed { code, message } if code != "cancelled" => format!("failed: {}", visible(message)),
+        FileState::Failed { code, message } if *code != Code::Cancelled => format!("failed: {}", visible(message)),
         _ => format!("/get {id} downloads it"),
     };
     Some(format!("↳ {state}"))

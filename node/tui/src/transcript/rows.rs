@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::ops::RangeBounds;
 
 use distchat_client::base::clock::{self, Clock};
+use distchat_client::base::destination::Destination;
 use distchat_client::base::escape::{visible, visible_start};
-use distchat_client::base::wording::Wording;
 use distchat_client::features::files::deposit::words;
 use distchat_client::output::text::{divider, marks};
 use distchat_node::{AuthorId, Body, Concern, Delivery, Key, Line, Reactions};
@@ -269,7 +269,7 @@ impl Look<'_> {
         let names = self.highlighted_names(line);
         let mut paragraphs = paragraphs(prefix, &shown(typed), &names, self.theme);
         if let Some(Paragraph { pieces, .. }) = paragraphs.last_mut() {
-            pieces.push((marks(line, Wording::Plain), self.theme.dim));
+            pieces.push((marks(line, Destination::Screen), self.theme.dim));
             if let Some(delay) = lateness(line) {
                 let about = clock::about(u64::try_from(delay.as_millis()).unwrap_or(u64::MAX));
                 pieces.push((format!(" ({about} late)"), self.theme.warning));

@@ -1,4 +1,4 @@
-// Decides what the user is notified of. The node says so for the owner; for guests and with an old node, the page does.
+// Decides what the user is notified of. The node says so for the owner; for guests, the page does.
 
 import { call, tryLater } from "../connection.js";
 import { attempt, byId, isAttended, sleep } from "../dom.js";

@@ -39,19 +39,8 @@ const isCommand = ({ input }) => "line" in input && /^\/(?!\/)/.test(input.line)
 /** @type {(item: Item) => boolean} */
 const isNewMessage = (item) => ("line" in item.input ? !isCommand(item) : item.input.post.do === "reply");
 
-/**
- * Converts an item that a page of the 0.5 preview has stored.
- * @type {(item: Item & {draft?: {kind: string, text?: string, to?: string}}) => Item}
- */
-function upgrade({ draft, ...item }) {
-  if (!draft) return item;
-  const verb = { text: draft.to ? "reply" : "say", action: "act" }[draft.kind] ?? draft.kind;
-  const post = /** @type {Post} */ ({ ...draft, do: verb, emoji: draft.text });
-  return { room: item.room, input: { post }, again: Boolean(item.again) };
-}
-
 /** @type {(remembered: Remembered, name: string) => Item[]} */
-const storedItems = (remembered, name) => JSON.parse(unseal(remembered.get(name)) || "[]").map(upgrade);
+const storedItems = (remembered, name) => JSON.parse(unseal(remembered.get(name)) || "[]");
 
 /** @param {Item} item */
 const verdictOn = (item) => secrets.verdict(item.room ?? null, textOf(item));
@@ -72,7 +61,7 @@ function storeItems(remembered, name, items) {
 async function submit(item, again = false) {
   const request = { ...item };
   delete request.thread;
-  const output = await call("submit", { ...request, again, adds_reaction: true });
+  const output = await call("submit", { ...request, again });
   if (!output.question) return output;
   const label = await choose(output.question);
   if (label === null) return null;
@@ -190,10 +179,19 @@ export class Outbox {
     this.#items = this.#items.filter(({ token }) => !drafted.includes(token ?? ""));
     this.#changed();
     const saved = storedItems(this.#browser, "unsent");
+    const ofClosedTabs = saved.filter(({ token }) => !this.#items.some((item) => item.token === token));
+    // An invitation among them would keep their whole draft out of the browser's storage.
+    if (ofClosedTabs.some((item) => verdictOn(item) === "unknown")) {
+      storeItems(this.#browser, "unsent", ofClosedTabs);
+      return secrets.addEventListener("change", () => this.#restoreUnsent(), { once: true });
+    }
     if (saved.length) this.#browser.set("unsent", "");
-    const unsent = saved.filter(({ token }) => !this.#items.some((item) => item.token === token));
+    if (!ofClosedTabs.length) return;
+    const tokens = [...drafted, ...ofClosedTabs.map(({ token }) => token)];
+    this.#browser.set("drafted", tokens.slice(-MAX_DRAFTED).join(" "));
+    const unsent = ofClosedTabs.filter((item) => textOf(item) && verdictOn(item) === "clear");
+    if (unsent.length < ofClosedTabs.length) errorToast("A message with an invitation was not sent, and is not kept.");
     if (!unsent.length) return;
-    this.#browser.set("drafted", [...drafted, ...unsent.map(({ token }) => token)].slice(-MAX_DRAFTED).join(" "));
     const roomOf = (/** @type {Item} */ { room, partner }) => this.#partners.listed(room ?? "", partner);
     for (const item of unsent.reverse()) this.#chat.giveBack(roomOf(item), textOf(item), item.thread);
     const places = new Set(unsent.map((item) => `${item.thread ? "a thread of " : ""}${roomLabel(roomOf(item))}`));

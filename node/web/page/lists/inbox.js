@@ -99,40 +99,32 @@ export function showInbox(chat, { wantsMentions = false } = {}) {
     return inbox.reload();
   };
   const draw = () =>
-    update(
-      list,
-      [listed(), wantsMentions, [...roomTitles], inbox.waiting, inbox.hasMore, chat.hasInbox, canAskToNotify()],
-      () => {
-        const rows = [
-          ...inbox.waiting.map((waiting) => renderWaiting(chat, waiting)),
-          ...section(
-            "Unread",
-            listed().filter((card) => card.unread > 0),
-            // It would also mark what the filter hides.
-            !wantsMentions && button("Mark all as read", () => inbox.markAllRead(), { class: "link" }),
-          ),
-          ...section(
-            "Read",
-            listed().filter((card) => card.unread === 0),
-          ),
-        ];
-        if (inbox.hasMore) rows.push(button("Show older ones", showOlder, { class: "older" }));
-        if (!chat.hasInbox)
-          rows.push(
-            emptyList("An older version of DistributedChat is still running.", "Restart it to see your mentions here."),
-          );
-        if (!rows.length && wantsMentions) rows.push(emptyList("No mentions.", "Messages with your name appear here."));
-        if (!rows.length)
-          rows.push(
-            emptyList("You are all caught up.", "Mentions, replies, direct messages and invitations appear here."),
-          );
-        if (canAskToNotify())
-          rows.push(
-            button("Turn on notifications", () => Notification.requestPermission().then(draw), { class: "older" }),
-          );
-        return rows;
-      },
-    );
+    update(list, [listed(), wantsMentions, [...roomTitles], inbox.waiting, inbox.hasMore, canAskToNotify()], () => {
+      const rows = [
+        ...inbox.waiting.map((waiting) => renderWaiting(chat, waiting)),
+        ...section(
+          "Unread",
+          listed().filter((card) => card.unread > 0),
+          // It would also mark what the filter hides.
+          !wantsMentions && button("Mark all as read", () => inbox.markAllRead(), { class: "link" }),
+        ),
+        ...section(
+          "Read",
+          listed().filter((card) => card.unread === 0),
+        ),
+      ];
+      if (inbox.hasMore) rows.push(button("Show older ones", showOlder, { class: "older" }));
+      if (!rows.length && wantsMentions) rows.push(emptyList("No mentions.", "Messages with your name appear here."));
+      if (!rows.length)
+        rows.push(
+          emptyList("You are all caught up.", "Mentions, replies, direct messages and invitations appear here."),
+        );
+      if (canAskToNotify())
+        rows.push(
+          button("Turn on notifications", () => Notification.requestPermission().then(draw), { class: "older" }),
+        );
+      return rows;
+    });
   const signal = openPanel({ title: "Inbox", tool: filter }, list);
   inbox.addEventListener("change", draw, { signal });
   followTeams(draw, signal);

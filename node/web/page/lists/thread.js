@@ -42,7 +42,7 @@ class ThreadView {
   #reader;
   #thread;
   #composer;
-  /** Guests have none, and neither has the user of an older node. */
+  /** Guests have none. */
   #marks;
   /** The key of the line that the next load goes to. Without one, the reader stays in place. */
   #target = "";

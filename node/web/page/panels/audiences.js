@@ -178,7 +178,7 @@ export function listAudiences(rooms, me) {
   const ofTeams = [];
   for (const team of teams.filter(({ role }) => role)) {
     ofTeams.push(wholeTeam(team, rooms, lifetime));
-    if (team.can_create_private) ofTeams.push(chosenColleagues(team, me, lifetime));
+    ofTeams.push(chosenColleagues(team, me, lifetime));
   }
   return [...ofTeams, invitedPeople(lifetime), ANYBODY];
 }

@@ -12,7 +12,7 @@ import { showLink } from "./link.js";
 
 /** @type {(device: DeviceRow, command: Command) => HTMLElement} */
 function row({ text, id, clone }, command) {
-  const [warning = ""] = clone ?? [];
+  const warning = clone ?? "";
   const accept = async () => {
     if (id) await command({ do: "accept_copy", device: id });
   };

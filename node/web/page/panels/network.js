@@ -71,7 +71,7 @@ export function showNetwork(room) {
     const network = await call("network", { room });
     const isArriving = before !== null && network.messages > before;
     const hasFailed = network.state === "failed";
-    // Counting reads the whole room, so only a change repeats it. An older node cannot count.
+    // Counting reads the whole room, so only a change repeats it.
     if (network.messages !== before || messages === null) messages = await call("message-count", { room });
     before = network.messages;
     const fingerprint = h(

@@ -9,7 +9,8 @@ import { keepResults } from "./banners.js";
 import { followTeams, loadTeams } from "./list.js";
 
 /** @import { Chat } from "../chat.js" */
-/** @import { Button, Output, Question } from "../types.js" */
+/** @import { WordedOutput } from "../chat.js" */
+/** @import { Button, Question } from "../types.js" */
 
 export class CommandDialog {
   #title;
@@ -55,7 +56,7 @@ export class CommandDialog {
 
   /**
    * Returns null if the command was cancelled or has failed.
-   * @type {(button: Button, meanwhile?: string) => Promise<Output | null>}
+   * @type {(button: Button, meanwhile?: string) => Promise<WordedOutput | null>}
    */
   async run(button, meanwhile) {
     // A double click must not make two invitations.
@@ -71,20 +72,20 @@ export class CommandDialog {
 
   /**
    * Like `run`, but the dialog takes other commands meanwhile. The caller guards against a double click.
-   * @type {(button: Button) => Promise<Output | null>}
+   * @type {(button: Button) => Promise<WordedOutput | null>}
    */
   async runAlongside(button) {
     try {
       const output = await press(button, null, (question) => this.#ask(question));
       await loadTeams().catch(tryLater);
-      if (output) output.notices = await this.chat.plainNotices(output);
+      const notices = output ? await this.chat.plainNotices(output) : [];
       // A user who has closed the dialog may be typing in another room by now.
       if (output?.entered && this.isOpen) {
         this.close();
         this.chat.open(output.entered);
       }
-      this.tell(output?.notices ?? []);
-      return output;
+      this.tell(notices);
+      return output && { ...output, notices };
     } catch (error) {
       const isOnlyWaiting = error instanceof Problem && error.code === "team-waiting";
       this.tell([messageOf(error)], { isError: !isOnlyWaiting });

@@ -24,7 +24,6 @@ import { linkRooms } from "./room-links.js";
  * @property {string} firstName Empty if somebody else in the room has it, or if the node finds the mentions.
  * @property {boolean} isGuest
  * @property {boolean} hasInbox Whether the node says what concerns the reader.
- * @property {boolean} hasThreads
  * @property {string} [thread] The thread in whose panel the lines are.
  * @property {(line: Pick<Line, "key">) => unknown} openThread
  * @property {(line: Line) => unknown} markUnread

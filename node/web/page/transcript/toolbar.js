@@ -80,7 +80,7 @@ async function pickReaction(line, reader, anchor) {
  * @type {(line: Line, reader: Reader) => unknown}
  */
 function reply(line, reader) {
-  const opensThread = reader.hasThreads && !reader.thread && reader.kind !== "direct";
+  const opensThread = !reader.thread && reader.kind !== "direct";
   return opensThread ? reader.openThread(line) : reader.compose("reply", line);
 }
 

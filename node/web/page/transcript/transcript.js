@@ -158,6 +158,11 @@ export class Transcript {
     return this.#viewport.isFollowing && this.#hasEnd;
   }
 
+  /** Whether the lines on the screen may only be passing, since a catch-up brings the newest ones first. */
+  get isPassing() {
+    return this.#catchUp.isHolding;
+  }
+
   /**
    * Takes the lines on the screen as read, and returns the reading position. Returns nothing while the reader is away or
    * has jumped over unread lines, and during a catch-up. Once a line is read, the view is the reader's.

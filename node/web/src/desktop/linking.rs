@@ -5,7 +5,7 @@ use std::sync::Mutex;
 
 use distchat_client::base::notice::Notice;
 use distchat_client::rpc::{Problem, operations};
-use distchat_node::{DeviceError, LinkCode, Secret};
+use distchat_node::{Code, DeviceError, LinkCode, Secret};
 use serde::Serialize;
 use tokio::sync::Notify;
 
@@ -101,7 +101,7 @@ impl Linking {
             (LinkOrder::Start(_), Idle | Failed { .. } | Done { .. }) => Searching,
             (LinkOrder::Finish, Unfinished { .. }) => Copying,
             (LinkOrder::Cancel, step) if *step != Copying => Idle,
-            _ => return Err(Problem::new("usage", "linking is at another step by now")),
+            _ => return Err(Problem::new(Code::Usage, "linking is at another step by now")),
         };
         *lock(&self.order) = Some(order);
         self.has_order.notify_one();

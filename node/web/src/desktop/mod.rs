@@ -7,7 +7,7 @@ pub(super) mod tickets;
 use distchat_client::features::files::deposit::{self, words};
 use distchat_client::features::service::Service;
 use distchat_client::rpc::{Operation, Problem, operations};
-use distchat_node::{Delivery, Page, RoomName};
+use distchat_node::{Code, Delivery, Page, RoomName};
 use serde::Serialize;
 
 use super::access::User;
@@ -32,9 +32,12 @@ impl Caller {
     /// Fails for a phone: from there, the user could neither start the program after quitting, nor reach a backup's file.
     pub(super) fn service(&self) -> Result<&Service, Problem> {
         if !matches!(self.user, User::Owner) {
-            return Err(Problem::new("forbidden", "do that on the computer that runs DistributedChat"));
+            return Err(Problem::new(Code::Forbidden, "do that on the computer that runs DistributedChat"));
         }
-        self.web.service.as_ref().ok_or_else(|| Problem::new("usage", "this needs a profile: start without --memory"))
+        self.web
+            .service
+            .as_ref()
+            .ok_or_else(|| Problem::new(Code::Usage, "this needs a profile: start without --memory"))
     }
 
     async fn has_undelivered(&self, room: &RoomName) -> Result<bool, Problem> {
@@ -95,7 +98,7 @@ operations! {
     fn quit(&self) {
         let service = self.service()?;
         if !service.is_background() {
-            return Err(Problem::new("usage", "DistributedChat was started in a terminal: press Ctrl-C there"));
+            return Err(Problem::new(Code::Usage, "DistributedChat was started in a terminal: press Ctrl-C there"));
         }
         service.quit().await
     }

@@ -10,6 +10,7 @@ use distchat_client::rpc::Problem;
 use crate::access::{Site, User};
 use crate::lock;
 use crate::saved::Credential;
+use distchat_node::Code;
 
 /// More than one, because a double click on the icon asks twice.
 const MAX_TICKETS: usize = 8;
@@ -47,6 +48,6 @@ impl Tickets {
 pub(crate) async fn serve(State(site): State<Site>, user: User) -> Result<String, Problem> {
     match user {
         User::Owner => Ok(site.web.tickets.issue().expose().to_owned()),
-        User::Phone(_) | User::Guest(_) => Err(Problem::new("forbidden", "tickets are only for this computer")),
+        User::Phone(_) | User::Guest(_) => Err(Problem::new(Code::Forbidden, "tickets are only for this computer")),
     }
 }

@@ -12,7 +12,7 @@ use axum::http::{HeaderMap, StatusCode, header};
 use distchat_client::features::files::photo::{PositionFilter, unchecked_warning};
 use distchat_client::features::files::{blocking, secrets};
 use distchat_client::rpc::{Bytes, Problem, Room, UPLOAD_PART};
-use distchat_node::{AuthorId, FileError, RoomName};
+use distchat_node::{AuthorId, Code, FileError, RoomName};
 use futures::{StreamExt, TryFutureExt};
 use serde::Deserialize;
 use tokio::sync::OnceCell;
@@ -86,7 +86,7 @@ pub(super) async fn upload(
     let room = user.room(&site.web, &room)?;
     // HTTP ends the body at this length, so no more than the checked size can arrive.
     let size = headers.get(header::CONTENT_LENGTH).and_then(|length| length.to_str().ok()?.parse().ok());
-    let size: u64 = size.ok_or_else(|| Problem::new("usage", "an upload needs a Content-Length"))?;
+    let size: u64 = size.ok_or_else(|| Problem::new(Code::Usage, "an upload needs a Content-Length"))?;
     if let Some(guest) = user.guest() {
         if to.is_some() {
             return Err(forbidden());
@@ -96,10 +96,6 @@ pub(super) async fn upload(
         }
         guest.charge_post()?;
     } else {
-        if to.is_some() && !site.web.node.capabilities().files_in_threads {
-            let why = "an older version of DistributedChat is still running, whose files cannot be replies: restart it";
-            return Err(Problem::new("node-too-old", why));
-        }
         check_partner(&site.web, room.name(), partner).await?;
         // The owner must not share the profile's own secrets by mistake.
         let profile = site.web.node.directory().map(ToOwned::to_owned);
@@ -114,7 +110,7 @@ pub(super) async fn upload(
     };
     // A task of its own ends the upload even if the browser goes away.
     let sharing = tokio::spawn(async move {
-        let unchecked = Problem::new("position-unchecked", unchecked_warning(&name));
+        let unchecked = Problem::new(Code::PositionUnchecked, unchecked_warning(&name));
         let upload = room.begin_upload(name, caption, size).await?;
         let must_filter = !keep_position || user.guest().is_some();
         let filter = must_filter.then(PositionFilter::default);
@@ -130,7 +126,7 @@ pub(super) async fn upload(
         }
         share_once(&room, &user, upload, to, &shared).await
     });
-    sharing.await.map_err(|error| Problem::new("crashed", error.to_string()))??;
+    sharing.await.map_err(|error| Problem::new(Code::Crashed, error.to_string()))??;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -173,7 +169,7 @@ async fn receive(
     let mut is_first = true;
     while bytes_left > 0 {
         let Ok(Some(Ok(bytes))) = tokio::time::timeout(IDLE_TIMEOUT, body.next()).await else {
-            return Err(Problem::new("interrupted", "the upload was interrupted"));
+            return Err(Problem::new(Code::Interrupted, "the upload was interrupted"));
         };
         bytes_left = bytes_left.saturating_sub(bytes.len() as u64);
         // The filter moves to a blocking thread, and comes back with the result.

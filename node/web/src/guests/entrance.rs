@@ -10,16 +10,17 @@ use serde_json::json;
 use super::served;
 use crate::access::{Site, User, forbidden};
 use crate::lines::escaped;
+use distchat_node::Code;
 
 #[derive(Deserialize)]
-pub(crate) struct Code {
+pub(crate) struct GivenCode {
     code: String,
 }
 
 /// Names the room and the host to somebody who could join now.
 pub(crate) async fn preview(
     State(Site { web, .. }): State<Site>,
-    Query(Code { code }): Query<Code>,
+    Query(GivenCode { code }): Query<GivenCode>,
 ) -> Result<Response, Problem> {
     let guests = served(&web)?;
     guests.check_entry(&web, &code)?;
@@ -33,6 +34,6 @@ pub(crate) async fn sign_out(State(Site { web, .. }): State<Site>, user: User) -
     let author = user.guest().ok_or_else(forbidden)?.identity.author;
     // A task of its own completes this even if the browser goes away.
     let leaving = tokio::spawn(async move { served(&web)?.remove(&web, author).await });
-    leaving.await.map_err(|error| Problem::new("crashed", error.to_string()))??;
+    leaving.await.map_err(|error| Problem::new(Code::Crashed, error.to_string()))??;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -11,7 +11,7 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use distchat_client::rpc::{Operation, Problem, operations};
-use distchat_node::{AuthorId, GUEST_MARK, GuestId, Post, RoomName, check_nick};
+use distchat_node::{AuthorId, Code, GUEST_MARK, GuestId, Post, RoomName, check_nick};
 use serde::Serialize;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio_util::sync::CancellationToken;
@@ -98,7 +98,7 @@ impl Guest {
     /// The guest counts as online while the permit is kept.
     pub(super) fn open_page(&self) -> Result<OwnedSemaphorePermit, Problem> {
         let why = format!("you have {MAX_PAGES} pages of this chat open, which is the limit: close one");
-        self.pages.clone().try_acquire_owned().map_err(|_| Problem::new("too-many-pages", why))
+        self.pages.clone().try_acquire_owned().map_err(|_| Problem::new(Code::TooManyPages, why))
     }
 
     pub(super) fn is_online(&self) -> bool {
@@ -120,7 +120,7 @@ fn check_name(name: &str) -> Result<&str, Problem> {
     let unmarked = name.trim().trim_end_matches(GUEST_MARK);
     match check_nick(unmarked) {
         Ok(name) if name.chars().count() <= MAX_NAME => Ok(name),
-        _ => Err(Problem::new("bad-nick", format!("a name has 1 to {MAX_NAME} characters"))),
+        _ => Err(Problem::new(Code::BadNick, format!("a name has 1 to {MAX_NAME} characters"))),
     }
 }
 
@@ -130,7 +130,7 @@ fn take_token(full_at: &Mutex<Instant>, limit: RateLimit, why: &str) -> Result<(
     let now = Instant::now();
     let next = now.max(*full_at) + limit.interval;
     if next > now + limit.interval * limit.burst {
-        return Err(Problem::new("rate-limit", why));
+        return Err(Problem::new(Code::RateLimit, why));
     }
     *full_at = next;
     Ok(())
@@ -183,11 +183,14 @@ impl Guests {
     /// Checks that somebody with this code can join.
     fn check_entry(&self, web: &Web, code: &str) -> Result<(), Problem> {
         if !web.saved.read(|saved| saved.code.is(code)) {
-            return Err(Problem::new("unauthorized", "this code is no longer valid: ask the host for the current one"));
+            return Err(Problem::new(
+                Code::Unauthorized,
+                "this code is no longer valid: ask the host for the current one",
+            ));
         }
         if lock(&self.all).len() >= MAX_GUESTS {
             let why = format!("this room has {MAX_GUESTS} guests, which is the limit: ask the host to remove some");
-            return Err(Problem::new("too-many-guests", why));
+            return Err(Problem::new(Code::TooManyGuests, why));
         }
         Ok(())
     }
@@ -221,7 +224,7 @@ impl Guests {
 
 /// Returns the guests who are served now.
 fn served(web: &Web) -> Result<Arc<Guests>, Problem> {
-    web.guests().ok_or_else(|| Problem::new("usage", "guest access is off: turn it on under Settings › Guests"))
+    web.guests().ok_or_else(|| Problem::new(Code::Usage, "guest access is off: turn it on under Settings › Guests"))
 }
 
 /// Returns the guests who have a page open.

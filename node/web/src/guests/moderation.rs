@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use distchat_client::rpc::{Problem, Room, operations};
 use distchat_crdt::{Message, kind};
-use distchat_node::{AuthorId, Key, Page, Post, RoomName};
+use distchat_node::{AuthorId, Code, Key, Page, Post, RoomName};
 
 use super::roster::Identity;
 use crate::calls::Caller;
@@ -30,7 +30,7 @@ operations! {
     fn delete_guest_line(&self, room: RoomName, key: Key) {
         let room = self.web.room(&room);
         let line = room.lines(Page::These(vec![key])).await?.pop();
-        let line = line.ok_or_else(|| Problem::new("no-such-message", format!("{} has no such message", room.name())))?;
+        let line = line.ok_or_else(|| Problem::new(Code::NoSuchMessage, format!("{} has no such message", room.name())))?;
         let guest = self.own_guest(line.author)?;
         if !line.body.is_deleted() {
             room.post_as(guest.id, Post::Retraction { to: key }, None).await?;
@@ -70,7 +70,7 @@ impl Caller {
     fn own_guest(&self, author: AuthorId) -> Result<Identity, Problem> {
         let why =
             || format!("{} is not a guest of this computer, so you cannot delete their messages here", author.short());
-        self.web.roster.find(author).ok_or_else(|| Problem::new("unknown-person", why()))
+        self.web.roster.find(author).ok_or_else(|| Problem::new(Code::UnknownPerson, why()))
     }
 }
 
@@ -92,7 +92,8 @@ impl Traces {
         loop {
             let page = room.export(before).await?;
             for bytes in &page.messages {
-                let message = Message::decode(&bytes.0).map_err(|error| Problem::new("damaged", error.to_string()))?;
+                let message =
+                    Message::decode(&bytes.0).map_err(|error| Problem::new(Code::Damaged, error.to_string()))?;
                 // The body of a reaction or a pin begins with the key of its line.
                 let is_annotation = [kind::REACTION, PIN].contains(&message.kind());
                 let target = if is_annotation { message.body().first_chunk().map(Key::from_bytes) } else { None };

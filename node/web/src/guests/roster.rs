@@ -12,7 +12,7 @@ use std::sync::Mutex;
 use distchat_client::base::system::owner_only;
 use distchat_client::features::files::blocking;
 use distchat_client::rpc::Problem;
-use distchat_node::{AuthorId, GuestId, RoomName};
+use distchat_node::{AuthorId, Code, GuestId, RoomName};
 use serde::{Deserialize, Serialize};
 
 use crate::lock;
@@ -105,5 +105,5 @@ fn append(path: &Path, guests: &[Identity]) -> std::io::Result<()> {
 }
 
 fn unusable(path: &Path) -> impl FnOnce(std::io::Error) -> Problem + '_ {
-    move |error| Problem::new("web-state", format!("{} cannot be used ({error})", path.display()))
+    move |error| Problem::new(Code::WebState, format!("{} cannot be used ({error})", path.display()))
 }

@@ -21,6 +21,7 @@ use tokio::sync::Semaphore;
 use super::access;
 use super::assets::LAB_ASSETS;
 use super::remote::ports::ANY_PORT;
+use distchat_node::Code;
 
 const DEFAULT_PORT: u16 = 7662;
 /// How many runs are computed at once.
@@ -40,7 +41,7 @@ impl LabServer {
         let wanted = port.unwrap_or(DEFAULT_PORT);
         let bind = |port: u16| Listener::bind((Ipv4Addr::LOCALHOST, port).into());
         let failed =
-            |error| Problem::new("listen", format!("cannot listen on port {wanted}: {error}; --port sets another"));
+            |error| Problem::new(Code::Listen, format!("cannot listen on port {wanted}: {error}; --port sets another"));
         match bind(wanted) {
             Ok(listener) => Ok(Self { listener, notice: None }),
             Err(error) if port.is_some() => Err(failed(error)),
@@ -69,7 +70,7 @@ impl LabServer {
 }
 
 async fn run(State(turns): State<Arc<Semaphore>>, body: Body) -> Result<Response, Problem> {
-    let refused = |why: String| Problem::new("bad-run", why);
+    let refused = |why: String| Problem::new(Code::BadRun, why);
     let body = to_bytes(body, script::MAX_BYTES).await.map_err(|_| refused(script::too_long()))?;
     let text = str::from_utf8(&body).map_err(|_| refused("a run is text in UTF-8".to_owned()))?;
     let script = Script::parse(text).map_err(refused)?;

@@ -42,7 +42,7 @@ operations! {
 
     #[operation("inbox-cards", Read, page = Owner)]
     fn inbox_cards(&self, wanted: usize, #[serde(default)] mentions: bool) -> InboxCards {
-        let found = inbox::cards(&self.web.node, wanted, mentions).await?;
+        let found = self.web.node.inbox_cards(wanted, mentions).await?;
         let shown = |card: distchat_node::InboxCard| InboxCard {
             room: card.room,
             line: Line::new(&card.line, self.user.audience()),
@@ -61,23 +61,16 @@ mention: card.mention.map(|mention| Line::new(&mention, self.user.audience())),
         inbox::mark_card(&self.web.node, room, key, thread.map(|root| root.0), unread).await
     }
 
-    /// Returns nothing if the node is of an older release.
     #[operation("thread-status", Read, page = Owner)]
-    fn thread_status(&self, room: RoomName, key: Key) -> Option<ThreadStatus> {
-        if !self.web.node.capabilities().thread_marks {
-            return Ok(None);
-        }
+    fn thread_status(&self, room: RoomName, key: Key) -> ThreadStatus {
         let distchat_node::ThreadStatus { following, muted, unread, first_unread, marked, .. } =
             self.web.node.thread_status(room, key).await?;
         let first_unread = first_unread.map(HexKey);
-        Ok(Some(ThreadStatus { following, muted, unread, first_unread, marked: marked.map(HexKey) }))
+        Ok(ThreadStatus { following, muted, unread, first_unread, marked: marked.map(HexKey) })
     }
 
     #[operation("thread-read", Idempotent, page = Owner)]
     fn read_thread(&self, room: RoomName, key: Key, up_to: Option<Key>, #[serde(default)] keep_mark: bool) {
-        if self.web.node.capabilities().thread_marks {
-            self.web.node.read_thread(room, key, up_to, keep_mark).await?;
-        }
-        Ok(())
+        self.web.node.read_thread(room, key, up_to, keep_mark).await
     }
 }

@@ -3,7 +3,7 @@
 mod cards;
 
 use distchat_client::rpc::{Operation, Problem, operations};
-use distchat_node::{Key, Page, RoomName, ThreadPage};
+use distchat_node::{Code, Key, Page, RoomName, ThreadPage};
 use serde::Serialize;
 
 use super::calls::Caller;
@@ -63,7 +63,7 @@ operations! {
             (Some(before), None, None) => ThreadPage::Before(before),
             (None, Some(after), None) => ThreadPage::After(after),
             (None, None, Some(HexKey(reply))) => ThreadPage::Around(reply),
-            _ => return Err(Problem::new("question", "give only one of before, after and around")),
+            _ => return Err(Problem::new(Code::InvalidRequest, "give only one of before, after and around")),
         };
         let distchat_node::Thread { key, root, replies, earlier, later, truncated, .. } =
             self.web.room(&room).thread_page(key, page, LOAD_SIZE).await?;

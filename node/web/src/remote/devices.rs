@@ -6,7 +6,7 @@ use distchat_client::base::clock::Clock;
 use distchat_client::features::devices::giving;
 use distchat_client::features::devices::report::{asking, how_to_link, row};
 use distchat_client::rpc::{Client, Problem, operations};
-use distchat_node::{Device, DeviceKind, LinkState, RoomName};
+use distchat_node::{Code, Device, DeviceKind, LinkState, RoomName};
 use serde::Serialize;
 
 use crate::calls::Caller;
@@ -28,20 +28,14 @@ pub(crate) struct Devices {
 struct DeviceRow {
     text: String,
     id: Option<String>,
-    /// Set if the device runs a copy of the profile. It holds the warning, and the command with which a page of release
-    /// 0.6 accepts the copy.
-    clone: Option<(String, String)>,
+    /// The warning, if the device runs a copy of the profile.
+    clone: Option<String>,
 }
 
 impl DeviceRow {
     fn new(device: &Device) -> Self {
-        let clone = match device.id {
-            Some(id) if device.kind == DeviceKind::Clone => {
-                let warning = escaped(&format!("{}; {}.", device.clone_warning(), device.clone_remedy()));
-                Some((warning, format!("/devices accept {id}")))
-            }
-            _ => None,
-        };
+        let is_clone = device.id.is_some() && device.kind == DeviceKind::Clone;
+        let clone = is_clone.then(|| escaped(&format!("{}; {}.", device.clone_warning(), device.clone_remedy())));
         let id = device.id.map(|id| id.to_string());
         // Only a copy needs its digits, since it may have the name of the original.
         let mut shown = device.clone();
@@ -64,7 +58,7 @@ async fn link_and_serve(node: &Client, closed_rooms: &[RoomName]) -> Result<(), 
         node.visit_room(room).await?;
     }
     let Some(id) = giving::give_key(node, CONFIRMATION_TIMEOUT).await? else {
-        return Err(Problem::new("unconfirmed", "the new computer has not answered: open DistributedChat there"));
+        return Err(Problem::new(Code::Unconfirmed, "the new computer has not answered: open DistributedChat there"));
     };
     giving::serve(node, id).await
 }
@@ -92,10 +86,9 @@ operations! {
         let mut closed_rooms = to_copy.rooms;
         closed_rooms.retain(|room| node.room_info(room).is_none());
         let served = self.web.hosting.ended.run_until_cancelled(Box::pin(link_and_serve(node, &closed_rooms))).await;
-        let Some(result) = served else { return Err(Problem::new("closed", "DistributedChat has stopped")) };
+        let Some(result) = served else { return Err(Problem::new(Code::Closed, "DistributedChat has stopped")) };
         for room in closed_rooms {
-            // A node of an older release lacks this operation, and keeps the room open until this program ends.
-            let _ = node.end_visit(room).await;
+            node.end_visit(room).await?;
         }
         result.map(|()| to_copy.omits_left)
     }

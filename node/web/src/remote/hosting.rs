@@ -7,7 +7,7 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 
 use distchat_client::rpc::{Problem, operations};
-use distchat_node::RoomName;
+use distchat_node::{Code, RoomName};
 use serde::Serialize;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
@@ -67,7 +67,7 @@ impl Hosting {
                 return Ok(());
             }
             let why = format!("guests are in {} already: choose “End guest access” first", guests.room);
-            return Err(Problem::new("usage", why));
+            return Err(Problem::new(Code::Usage, why));
         }
         // The code is selected first, because that reads the last run's port, which `bind` overwrites.
         let has_older_code = web.saved.change(|saved| code::select(saved, &room)).await?;
@@ -153,7 +153,7 @@ operations! {
     #[operation("begin-hosting", Idempotent, page = Owner)]
     fn begin_hosting(&self, room: RoomName) {
         if !room.is_public() || self.web.node.room_info(&room).is_none() {
-            return Err(Problem::new("usage", "guests can be let only into a public room that you have joined"));
+            return Err(Problem::new(Code::Usage, "guests can be let only into a public room that you have joined"));
         }
         self.web.hosting.begin(&self.web, room).await
     }

@@ -15,6 +15,7 @@ use crate::calls::Caller;
 use crate::public_url::PublicUrl;
 use crate::saved::{Credential, WebStore};
 use crate::{lock, qr_code};
+use distchat_node::Code;
 
 pub const CODE_MINUTES: u64 = 5;
 /// Crockford's base 32, which has no letters that look like digits. Twelve of them are 60 bits.
@@ -77,7 +78,7 @@ impl Phones {
         let why = "this code is wrong, used or expired: get a new one on your computer, under Settings › Phone";
         let redeemed = lock(&self.code).take_if(|issued| issued.accepts(code));
         if redeemed.is_none() {
-            return Err(Problem::new("unauthorized", why));
+            return Err(Problem::new(Code::Unauthorized, why));
         }
         saved.change(|saved| saved.phone_token.get_or_insert_with(Credential::random).clone()).await
     }
@@ -117,7 +118,7 @@ operations! {
 
     #[operation("phone-code", Once, page = Owner)]
     fn phone_code(&self) -> PhoneCode {
-        self.web.phones.new_code().ok_or_else(|| Problem::new("usage", "start with --public-url to sign in a phone"))
+        self.web.phones.new_code().ok_or_else(|| Problem::new(Code::Usage, "start with --public-url to sign in a phone"))
     }
 
     #[operation("sign-out-phones", Idempotent, page = Owner)]

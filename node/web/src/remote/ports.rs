@@ -7,6 +7,7 @@ use distchat_client::rpc::Problem;
 
 use crate::access::Audience;
 use crate::saved::WebStore;
+use distchat_node::Code;
 
 /// From here on, systems hand out ports to whoever asks for any.
 const FIRST_EPHEMERAL_PORT: u16 = 32768;
@@ -57,7 +58,8 @@ pub(crate) async fn bind(
     let usual_port = given_ports[index].unwrap_or(default_port);
     let wanted = given.unwrap_or((ip, usual_port).into());
 
-    let failed = |error| Problem::new("listen", format!("cannot listen on {wanted}: {error}; {option} sets another"));
+    let failed =
+        |error| Problem::new(Code::Listen, format!("cannot listen on {wanted}: {error}; {option} sets another"));
     let (listener, notice) = match Listener::bind(wanted) {
         Ok(listener) => {
             let notice = match last_port {

@@ -19,7 +19,7 @@ use distchat_client::model::question::alert;
 use distchat_client::model::question::{Answer, Question};
 use distchat_client::model::report::Report;
 use distchat_client::rpc::{Problem, operations};
-use distchat_node::{AuthorId, Page, Post, PostToken, RoomName};
+use distchat_node::{AuthorId, Code, Page, Post, PostToken, RoomName};
 use serde::{Deserialize, Serialize};
 
 pub(super) use self::buttons::Button;
@@ -42,28 +42,20 @@ pub(super) enum Input {
 /// What the user has answered. The server keeps no question: the page repeats its call with the reply, the command
 /// raises its question again, and the reply picks an answer by its label.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(untagged)]
-pub(super) enum Reply {
-    /// `invitees` are the keys of the people whom the question said would be invited.
-    Full { label: String, invitees: Vec<String> },
-    /// From a page of release 0.6.
-    Label(String),
+pub(super) struct Reply {
+    label: String,
+    /// The keys of the people whom the question said would be invited.
+    invitees: Vec<String>,
 }
 
 impl Reply {
     /// Returns the chosen answer, unless it would now invite somebody whom the user has not seen listed.
     fn answer_to(&self, question: &Question) -> Option<Answer> {
-        let label = match self {
-            Self::Label(label) => label,
-            Self::Full { label, invitees } => {
-                let has_newcomer = question.invitees().iter().any(|key| !invitees.contains(key));
-                if has_newcomer {
-                    return None;
-                }
-                label
-            }
-        };
-        question.answers.iter().find(|answer| escaped(&answer.full_label()) == *label).cloned()
+        let has_newcomer = question.invitees().iter().any(|key| !self.invitees.contains(key));
+        if has_newcomer {
+            return None;
+        }
+        question.answers.iter().find(|answer| escaped(&answer.full_label()) == self.label).cloned()
     }
 }
 
@@ -71,9 +63,8 @@ operations! {
     impl Caller, without stubs;
 
     /// Carries out an input. The node stores only one post for each `token`, and `again` says that an earlier attempt may have
-    /// arrived. `partner` is whom the user has meant by a conversation's alias. Without `adds_reaction`, which a page of
-    /// release 0.6 does not send, a typed `/react` replaces the user's reactions. `target` is the line that the page
-    /// has shown as that of a typed command, such as `/reply`.
+    /// arrived. `partner` is whom the user has meant by a conversation's alias. `target` is the line that the page has
+    /// shown as that of a typed command, such as `/reply`.
     #[operation("submit", Once, page = Guests)]
     fn submit(
         &self,
@@ -83,7 +74,6 @@ operations! {
         #[serde(default)] again: bool,
         answer: Option<Reply>,
         partner: Option<AuthorId>,
-        #[serde(default)] adds_reaction: bool,
         target: Option<HexKey>,
     ) -> Output {
         let (line, parsed) = match input {
@@ -113,13 +103,13 @@ operations! {
 
         // Only a post can be repeated safely. One that leaves its target open might choose another line the second time.
         let is_complete_post = matches!(&command, Ok(Command::Post(post)) if !lacks_target(post));
-        let is_safe_to_repeat = || is_complete_post && token.is_some() && self.web.node.capabilities().tokens;
-        if again && !is_safe_to_repeat() {
+        let is_safe_to_repeat = is_complete_post && token.is_some();
+        if again && !is_safe_to_repeat {
             let why = "the connection was lost before this was confirmed: check whether it was done";
-            return Err(Problem::new("unconfirmed", why));
+            return Err(Problem::new(Code::Unconfirmed, why));
         }
         let target = target.map(|HexKey(key)| key);
-        let mut context = ExecutionContext { token, adds_reaction, target, ..self.context(room) };
+        let mut context = ExecutionContext { token, target, ..self.context(room) };
         // Whoever types a command is told the commands to type next.
         let is_typed_command = line.starts_with('/') && !matches!(&command, Ok(Command::Post(_)));
         if is_typed_command {
@@ -241,12 +231,12 @@ impl Caller {
                 Command::Nick(name) => {
                     let nick = guest.rename(&self.web, &name).await?;
                     let notice = format!("your name is now {}", escaped(&nick));
-                    return Ok(Output::saying(notice));
+                    return Ok(Output::saying(&notice));
                 }
                 Command::Search(words) => {
                     let hits = self.search_room(guest.identity.room.clone(), words).await?;
                     if hits.is_empty() {
-                        return Ok(Output::saying("nothing was found".to_owned()));
+                        return Ok(Output::saying("nothing was found"));
                     }
                     return Ok(Output { hits, ..Output::default() });
                 }
@@ -263,8 +253,6 @@ impl Caller {
         }
         let posted = outcome.posted.map(HexKey);
         let mut output = Output { posted, entered: outcome.entered, left, form, ..Output::default() };
-        // Only a page of the 0.5 preview has a policy without questions.
-        let is_preview_page = !context.policy.asks_in_doubt();
         let mut texts = Vec::new();
         for report in outcome.reports {
             match report {
@@ -275,8 +263,7 @@ impl Caller {
                     return Box::pin(self.run(context, chosen.command, None)).await;
                 }
                 Report::Switched(_) => {}
-                // The preview's page gets the lines as text instead.
-                Report::Lines { room, lines, .. } if !is_preview_page && !lines.is_empty() => {
+                Report::Lines { room, lines, .. } if !lines.is_empty() => {
                     output.hits = lines.iter().filter(|line| !line.future).map(|line| Hit::new(&room, line)).collect();
                 }
                 report => texts.push(report),
@@ -302,7 +289,7 @@ pub(super) async fn check_partner(web: &Web, room: &RoomName, partner: Option<Au
         return Ok(());
     }
     let why = format!("not sent: you wrote this for {}'s previous key; check it, and send it again", room.label());
-    Err(Problem::new("rebound", why))
+    Err(Problem::new(Code::Rebound, why))
 }
 
 /// Parses a typed line. It refuses the commands for files and for quitting, which have controls of their own on the page.
@@ -310,17 +297,17 @@ pub(super) fn parse_command(line: String) -> Result<Command, Problem> {
     match slash::read_typed(line).command() {
         Err(problem) => Err(Problem { message: secret::hide(&problem.message), ..problem }),
         Ok(None) => Err(Problem::new(
-            "empty",
+            Code::Empty,
             "nothing was sent: the message is empty, or had an invitation in it and was not kept",
         )),
-        Ok(Some(Command::File(_) | Command::Quit)) => Err(Problem::new("usage", "the page has no such command")),
+        Ok(Some(Command::File(_) | Command::Quit)) => Err(Problem::new(Code::Usage, "the page has no such command")),
         // All tabs share one connection to the node, so closing a tab could end neither.
         Ok(Some(Command::Offline(true) | Command::Trace(_))) => {
-            Err(Problem::new("usage", "only the chat in a terminal has this command"))
+            Err(Problem::new(Code::Usage, "only the chat in a terminal has this command"))
         }
         // Only a button exports. A typed command could name any folder, and would hold up the page's outbox until it is done.
         Ok(Some(Command::Team(action))) if matches!(*action, TeamAction::Export { .. }) => {
-            Err(Problem::new("usage", "click the team's name, then “Rooms” and “Export all rooms”"))
+            Err(Problem::new(Code::Usage, "click the team's name, then “Rooms” and “Export all rooms”"))
         }
         Ok(Some(Command::Lines(Page::Newest(count)))) => Ok(Command::Lines(Page::Newest(count.min(LOAD_SIZE)))),
         Ok(Some(command)) => Ok(command),
@@ -337,7 +324,7 @@ pub(super) fn check_for_guest(command: &Command) -> Result<(), Problem> {
         _ => return Err(forbidden()),
     };
     if lacks_target(&post) {
-        return Err(Problem::new("forbidden", "guests do that with the buttons of a message"));
+        return Err(Problem::new(Code::Forbidden, "guests do that with the buttons of a message"));
     }
     let has_target = post.target_mut().is_some();
     if post.is_line() || has_target { Ok(()) } else { Err(forbidden()) }

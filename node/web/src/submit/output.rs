@@ -1,6 +1,6 @@
 //! What the page gets back for a command.
 //!
-//! The page words the fields that end in `_parts`. The same texts stand beside them as strings, for pages of earlier releases.
+//! The page words the fields that end in `_parts`.
 
 use distchat_client::base::clock::Clock;
 use distchat_client::base::hints::Hints;
@@ -36,13 +36,10 @@ pub(crate) struct Output {
     pub(super) data: Vec<String>,
     /// Lines that the user can go to.
     pub(super) hits: Vec<Hit>,
-    /// A notice that names the commands to type next. It is kept apart, because a dialog has buttons for them instead.
-    pub(super) advice: Option<String>,
-    pub(super) notices: Vec<String>,
     pub(super) notice_parts: Vec<Notice>,
-    /// Sent only as the first of `notice_parts`.
+    /// A notice that names the commands to type next. It is kept apart, because a dialog has buttons for them instead.
     #[serde(skip)]
-    pub(super) advice_parts: Option<Notice>,
+    pub(super) advice: Option<Notice>,
     pub(super) form: Form,
 }
 
@@ -64,7 +61,6 @@ pub(super) enum Form {
 #[derive(Serialize)]
 pub(super) struct Question {
     title: &'static str,
-    text: Vec<String>,
     text_parts: Vec<Notice>,
     /// The labels by which the page replies.
     answers: Vec<String>,
@@ -92,11 +88,9 @@ impl Form {
 
 impl Output {
     pub(super) fn asking(question: &question::Question, teams: &TeamRooms) -> Self {
-        let text: Vec<String> = question.text.lines().map(escaped).collect();
         let question = Question {
             title: question.title,
-            text_parts: text.iter().map(|line| teams.read_notice(line)).collect(),
-            text,
+            text_parts: question.text.lines().map(|line| teams.read_notice(&escaped(line))).collect(),
             answers: question.answers.iter().map(|answer| escaped(&answer.full_label())).collect(),
             answer_parts: question.answers.iter().map(|answer| teams.read_notice(&escaped(&answer.label))).collect(),
             invitees: question.invitees(),
@@ -105,8 +99,8 @@ impl Output {
     }
 
     /// Returns an output that only says something. The text must be escaped.
-    pub(super) fn saying(text: String) -> Self {
-        Self { notice_parts: vec![Notice::read(&text)], notices: vec![text], ..Self::default() }
+    pub(super) fn saying(text: &str) -> Self {
+        Self { notice_parts: vec![Notice::read(text)], ..Self::default() }
     }
 
     /// Adds reports as text.
@@ -141,20 +135,15 @@ impl Output {
         let is_renamed = matches!(report, Report::Team(report) if matches!(**report, TeamReport::Renamed { .. }));
         let is_advice = is_joined || is_renamed || team_invitation(report).is_some();
         if is_advice && self.advice.is_none() {
-            self.advice = Some(teams.with_titles(text));
-            self.advice_parts = Some(teams.read_notice(text));
+            self.advice = Some(teams.read_notice(text));
         } else {
-            self.notices.push(teams.with_titles(text));
             self.notice_parts.push(teams.read_notice(text));
         }
     }
 
-    /// Makes the advice the first notice. Whoever types commands wants it, and pages of earlier releases look for it there.
+    /// Makes the advice the first notice. Whoever types commands wants it.
     pub(crate) fn with_advice_as_notice(mut self) -> Self {
         if let Some(advice) = self.advice.take() {
-            self.notices.insert(0, advice);
-        }
-        if let Some(advice) = self.advice_parts.take() {
             self.notice_parts.insert(0, advice);
         }
         self

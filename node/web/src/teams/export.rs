@@ -8,6 +8,7 @@ use distchat_client::rpc::{Client, Problem, operations};
 use tokio::sync::{Mutex, watch};
 
 use crate::calls::Caller;
+use distchat_node::Code;
 
 /// Runs one export at a time, for all pages.
 #[derive(Default)]
@@ -25,7 +26,7 @@ impl TeamExporter {
     pub(crate) async fn run(&self, node: &Client, request: ExportRequest) -> Result<Report, Problem> {
         let Ok(_running) = self.running.try_lock() else {
             let why = "an export is still running: it appears in the Downloads folder when it is done";
-            return Err(Problem::new("too-many-transfers", why));
+            return Err(Problem::new(Code::TooManyTransfers, why));
         };
         // The page saves only among the downloads.
         let request = ExportRequest { folder: None, ..request };

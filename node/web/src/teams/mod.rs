@@ -30,8 +30,6 @@ pub(super) struct Team {
     behind: bool,
     /// Whether the user owns it, and no backup would give it back to them. False on a phone, which cannot make one.
     needs_backup: bool,
-    /// False if the node is of a release without private rooms in a team.
-    can_create_private: bool,
     members: Vec<TeamMember>,
     /// Who has left it, or was removed.
     former: Vec<AuthorId>,
@@ -96,19 +94,18 @@ struct TeamInvitation {
 #[derive(Serialize)]
 pub(super) struct TeamEvent {
     time_ms: u64,
-    text: String,
     text_parts: Notice,
 }
 
 impl From<&distchat_node::TeamEvent> for TeamEvent {
     fn from(event: &distchat_node::TeamEvent) -> Self {
         let text = escaped(&event.to_string());
-        Self { time_ms: event.time_ms, text_parts: Notice::read(&text), text }
+        Self { time_ms: event.time_ms, text_parts: Notice::read(&text) }
     }
 }
 
 impl Team {
-    fn new(node: &Client, team: distchat_node::Team, needs_backup: bool, former: Vec<AuthorId>) -> Self {
+    fn new(team: distchat_node::Team, needs_backup: bool, former: Vec<AuthorId>) -> Self {
         let nick = |person: &_| escaped(&name(person));
         let members = team.members.iter().map(|member| TeamMember {
             author: member.person.author,
@@ -129,7 +126,6 @@ impl Team {
             joining: matches!(team.standing, TeamStanding::Joining | TeamStanding::Refused(_)),
             behind: team.standing == TeamStanding::Behind,
             needs_backup,
-            can_create_private: node.capabilities().private_team_rooms,
             members: members.collect(),
             former,
             invitations: invitations.collect(),
@@ -162,9 +158,6 @@ operations! {
 }
 
 pub(super) async fn list(node: &Client, user: &User) -> Result<Vec<Team>, Problem> {
-    if !node.capabilities().teams {
-        return Ok(Vec::new());
-    }
     let of_node = node.teams().await?;
     let can_make_backup = matches!(user, User::Owner);
     let at_risk = if can_make_backup { backup::teams_at_risk(node, &of_node).await? } else { Vec::new() };
@@ -174,7 +167,7 @@ pub(super) async fn list(node: &Client, user: &User) -> Result<Vec<Team>, Proble
         let needs_backup = at_risk.contains(&team.name);
         let former_members = known_people.iter().filter(|known| known.former_teams.contains(&team.name));
         let former_authors = former_members.map(|known| known.person.author).collect();
-        teams.push(Team::new(node, team, needs_backup, former_authors));
+        teams.push(Team::new(team, needs_backup, former_authors));
     }
     Ok(teams)
 }

@@ -8,7 +8,7 @@ use std::path::Path;
 
 use distchat_client::rpc::{self, Operation, PageAccess};
 
-use super::{assets, calls, compat};
+use super::{assets, calls};
 
 struct Declaration {
     verb: &'static str,
@@ -28,8 +28,7 @@ fn page_types_follow_the_declarations() {
     // The page's own operations hide those of the node.
     let all = declared(rpc::TABLES).into_iter().chain(declared(calls::TABLES));
     let for_page = all.filter(|operation| operation.access != PageAccess::Nobody);
-    let mut operations: BTreeMap<_, _> = for_page.map(|operation| (operation.verb, operation.signature)).collect();
-    operations.retain(|verb, _| Operation::find(&[compat::OPERATIONS], verb).is_none());
+    let operations: BTreeMap<_, _> = for_page.map(|operation| (operation.verb, operation.signature)).collect();
     let web = Path::new(env!("CARGO_MANIFEST_DIR"));
     let path = web.join("page/types.d.ts");
     let generated = typescript::generate(web, &operations);
@@ -75,8 +74,7 @@ fn guests_have_only_these_operations_and_each_names_a_room() {
             "emoji",
             "thread",
             "pins",
-            "shared-files",
-            "post"
+            "shared-files"
         ]
     );
     for Declaration { verb, signature, .. } in for_guests {

@@ -22,8 +22,8 @@ const FOLDERS: [&str; 13] = [
     "../client/src/base/markup",
     "../client/src/rpc/hooks",
 ];
-const STRINGS: [&str; 9] =
-    ["str", "String", "Key", "HexKey", "AuthorId", "RoomName", "Fingerprint", "Multiaddr", "PostToken"];
+const STRINGS: [&str; 10] =
+    ["str", "String", "Key", "HexKey", "AuthorId", "RoomName", "Fingerprint", "Multiaddr", "PostToken", "Code"];
 const NUMBERS: [&str; 5] = ["u8", "u16", "u32", "u64", "usize"];
 
 struct Generator {

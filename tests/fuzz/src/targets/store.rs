@@ -2,7 +2,7 @@
 
 use std::{sync::LazyLock, time::Duration};
 
-use distchat_node::{Config, Node, inspect};
+use distchat_node::{Config, Node, Page, Post, inspect};
 use tokio::runtime::Runtime;
 
 static RUNTIME: LazyLock<Runtime> = LazyLock::new(|| {
@@ -24,14 +24,14 @@ pub(super) fn run(bytes: &[u8]) {
         if let Ok(rooms) = node.stored_rooms().await {
             for stored in rooms.into_iter().take(3) {
                 let Ok(room) = node.open_room(&stored.name).await else { continue };
-                let _ = room.messages(50).await;
+                let _ = room.lines(Page::Newest(50)).await;
                 let _ = room.fingerprint().await;
                 // What is acknowledged must be shown, or the node must say that nothing can be.
-                if let Ok(said) = room.broadcast("still here").await
-                    && let Ok(newest) = room.messages(usize::from(u8::MAX)).await
+                if let Ok(said) = room.post(&Post::text("still here")).await
+                    && let Ok(newest) = room.lines(Page::Newest(usize::from(u8::MAX))).await
                     && newest.len() < usize::from(u8::MAX)
                 {
-                    assert!(newest.iter().any(|message| message.id == said.id), "{looked:?}: it was acknowledged");
+                    assert!(newest.iter().any(|message| message.key == said.key), "{looked:?}: it was acknowledged");
                 }
             }
         }

@@ -16,6 +16,7 @@ use distchat_crdt::{
 
 use self::{error::JoinRefusal, greeting::Greeting};
 use crate::codec::{decode, encode};
+use distchat_node::Code;
 
 // `error` needs these only for its texts.
 const GROUP_LABEL: &str = "";

@@ -4,7 +4,7 @@ use distchat_tests::{
     Browser, Machine,
     helpers::{
         page::{DESKTOP, Server, assert_accessible},
-        socket::ask_socket,
+        socket::{ask_socket, post_on_socket},
     },
     skip,
 };
@@ -31,7 +31,7 @@ fn thread_is_a_count_and_has_a_row_only_for_unread_mentions() {
     let root =
         ask_socket(bob.launch(), "say", json!({"room": "general", "text": "<b>plan</b>"}))["message"]["key"].take();
     let reply = |text: &str| {
-        ask_socket(bob.launch(), "reply", json!({"room": "general", "to": root, "text": text}));
+        post_on_socket(bob.launch(), "general", json!({"do": "reply", "to": root, "text": text}));
     };
 
     reply("answer 1");
@@ -73,6 +73,6 @@ fn thread_is_a_count_and_has_a_row_only_for_unread_mentions() {
     cem.run("fold.tapRow");
     cem.wait_containing("#thread .found", "your turn");
     cem.expect("fold.rows", json!([]));
-    ask_socket(bob.launch(), "delete", json!({"room": "general", "to": root}));
+    post_on_socket(bob.launch(), "general", json!({"do": "delete", "to": root}));
     ann.expect("fold.rows", json!([["152 replies to a deleted message", "112 new · bob: @ann look"]]));
 }

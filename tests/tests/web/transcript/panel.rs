@@ -6,7 +6,7 @@ use distchat_tests::{
     Browser, Chat, Machine,
     helpers::{
         page::{DESKTOP, Server},
-        socket::ask_socket,
+        socket::{ask_socket, post_on_socket},
     },
     skip,
 };
@@ -19,7 +19,7 @@ fn post_replies(chat: &Chat, root: &Value, numbers: RangeInclusive<u32>) {
     for number in numbers {
         let word = if number == 21 { "needle" } else { "point" };
         let text = format!("{word} {number}");
-        ask_socket(chat.launch(), "reply", json!({"room": "general", "to": root, "text": text}));
+        post_on_socket(chat.launch(), "general", json!({"do": "reply", "to": root, "text": text}));
     }
 }
 
@@ -43,7 +43,7 @@ fn long_thread_has_one_card_and_is_read_found_and_edited_in_the_panel() {
 
     bob.say_and_wait("@ann look");
     post_replies(&bob, root, 1..=39);
-    let last = ask_socket(bob.launch(), "reply", json!({"room": "general", "to": root, "text": "point 40"}));
+    let last = post_on_socket(bob.launch(), "general", json!({"do": "reply", "to": root, "text": "point 40"}));
     ann.run("panel.filterTwoCards");
     ann.run("panel.readThreadOnce");
     ask_socket(server.process.launch(), "reply-unread", json!({"room": "general", "key": last["message"]["key"]}));
@@ -82,7 +82,7 @@ fn late_report_of_the_panel_keeps_a_mark_from_elsewhere() {
     ann.say("/join other");
     ann.wait_room("other");
     post_replies(&bob, root, 1..=2);
-    let last = ask_socket(bob.launch(), "reply", json!({"room": "general", "to": root, "text": "point 3"}));
+    let last = post_on_socket(bob.launch(), "general", json!({"do": "reply", "to": root, "text": "point 3"}));
     let last_key = &last["message"]["key"];
 
     ann.run("panel.readThreadWithLateTimer");

@@ -10,9 +10,8 @@ use distchat_client::model::policy::{Policy, WaitPolicy};
 use distchat_client::model::question::{Consent, Question};
 use distchat_client::model::report::Report;
 use distchat_client::output::printer::Printer;
-use distchat_client::rpc::Client;
-use distchat_client::rpc::exit::Failure;
-use distchat_node::{ByteSize, RoomName};
+use distchat_client::rpc::{Client, Problem};
+use distchat_node::{ByteSize, Code, RoomName};
 use tokio::sync::mpsc;
 
 use super::progress::ProgressDisplay;
@@ -44,11 +43,11 @@ impl Context {
     }
 
     /// Carries out a command in a room, and fails if that room could not catch up.
-    pub(super) async fn run(&mut self, room: Option<&RoomName>, command: Command) -> Result<(), Failure> {
+    pub(super) async fn run(&mut self, room: Option<&RoomName>, command: Command) -> Result<(), Problem> {
         let outcome = self.execute(self.execution_in(room), command).await?;
         let sync_problem = outcome.behind;
         match sync_problem {
-            Some(problem) => Err(problem.into()),
+            Some(problem) => Err(problem),
             None => Ok(()),
         }
     }
@@ -68,7 +67,7 @@ impl Context {
         &mut self,
         execution: execute::ExecutionContext,
         mut command: Command,
-    ) -> Result<Outcome, Failure> {
+    ) -> Result<Outcome, Problem> {
         loop {
             let (sender, reports) = mpsc::channel(MAX_QUEUED_REPORTS);
             let printing = Box::pin(self.print(reports, command.only_prints()));
@@ -92,7 +91,7 @@ impl Context {
         &mut self,
         mut reports: mpsc::Receiver<Report>,
         needs_reader: bool,
-    ) -> Result<Option<Box<Question>>, Failure> {
+    ) -> Result<Option<Box<Question>>, Problem> {
         let mut progress = None;
         let mut question = None;
         while let Some(report) = reports.recv().await {
@@ -120,19 +119,19 @@ impl Context {
 
     /// Tells the user something, and waits until the text is on its way. So a slow reader slows the command down, and a
     /// closed stdout ends it.
-    pub(super) async fn say(&mut self, report: &Report) -> Result<(), Failure> {
-        self.write(report).await.map_err(Failure::from)
+    pub(super) async fn say(&mut self, report: &Report) -> Result<(), Problem> {
+        self.write(report).await.map_err(Problem::from)
     }
 
     /// Like [`Self::say`], for commands that do more than print: they continue even if nobody reads their output.
-    pub(super) async fn say_if_read(&mut self, report: &Report) -> Result<(), Failure> {
+    pub(super) async fn say_if_read(&mut self, report: &Report) -> Result<(), Problem> {
         match self.write(report).await {
             Err(OutputClosed::ByReader) => {
                 // Discard the unwritten text, since much more may follow.
                 self.printer.stdout.forget();
                 Ok(())
             }
-            written => written.map_err(Failure::from),
+            written => written.map_err(Problem::from),
         }
     }
 
@@ -141,7 +140,7 @@ impl Context {
         match report {
             Report::Notice(text) => self.printer.say(&Report::Notice(secret::hide(text))),
             Report::Error { code, message } => {
-                self.printer.say(&Report::Error { code: code.clone(), message: secret::hide(message) });
+                self.printer.say(&Report::Error { code: *code, message: secret::hide(message) });
             }
             _ => self.printer.say(report),
         }
@@ -152,12 +151,12 @@ impl Context {
     }
 
     /// Writes a notice to stderr.
-    pub(super) async fn notice(&mut self, text: String) -> Result<(), Failure> {
+    pub(super) async fn notice(&mut self, text: String) -> Result<(), Problem> {
         self.say_if_read(&Report::Notice(text)).await
     }
 
     /// Asks a question, and returns whether the answer is yes.
-    pub(super) async fn agrees(&mut self, question: &Question) -> Result<bool, Failure> {
+    pub(super) async fn agrees(&mut self, question: &Question) -> Result<bool, Problem> {
         let printer = &mut self.printer;
         // A notice is one line, while a dialog's text may have paragraphs.
         let say = |text: &str| printer.say(&Report::Notice(secret::hide(&text.replace('\n', " "))));
@@ -165,18 +164,18 @@ impl Context {
     }
 
     /// Asks a question, and fails unless the answer is yes.
-    pub(super) async fn confirm(&mut self, question: &Question) -> Result<(), Failure> {
+    pub(super) async fn confirm(&mut self, question: &Question) -> Result<(), Problem> {
         if self.agrees(question).await? {
             return Ok(());
         }
-        let Some(prompt) = &question.prompt else { return Err(Failure::usage("nothing was done".to_owned())) };
+        let Some(prompt) = &question.prompt else { return Err(Problem::usage("nothing was done".to_owned())) };
         let is_only_for_people = matches!(prompt.consent, Consent::Withheld { .. });
         let advice = match prompt.has_yes_flag {
             true if is_only_for_people => ": to do it anyway, give --yes",
             true => ": answer y, or give --yes",
             false => "",
         };
-        Err(Failure::usage(format!("{}{advice}", prompt.unchanged)))
+        Err(Problem::usage(format!("{}{advice}", prompt.unchanged)))
     }
 
     /// Whether a person seems to be there, who can see a question and answer it.
@@ -197,23 +196,23 @@ impl Context {
     }
 
     /// Shows the warnings about the profile. If another program runs the node, that one has shown them.
-    pub(crate) async fn warn_of_profile(&mut self) -> Result<(), Failure> {
+    pub(crate) async fn warn_of_profile(&mut self) -> Result<(), Problem> {
         if self.client.attached_to().is_none() {
             for message in self.client.warnings() {
-                self.say_if_read(&Report::Error { code: "profile".into(), message }).await?;
+                self.say_if_read(&Report::Error { code: Code::Profile, message }).await?;
             }
         }
         Ok(())
     }
 
     /// Fails unless the user surely means the readers of a room, or says so when asked.
-    pub(super) async fn review_target(&mut self, room: &RoomName) -> Result<(), Failure> {
+    pub(super) async fn review_target(&mut self, room: &RoomName) -> Result<(), Problem> {
         let Some(doubt) = Box::pin(target::doubt(&self.client, room, self.has_person())).await? else { return Ok(()) };
         self.review(Entry::Target(&doubt), room).await
     }
 
     /// Fails unless the user surely means a text for this room, or says so when asked.
-    pub(super) async fn review_text(&mut self, room: &RoomName, text: &str) -> Result<(), Failure> {
+    pub(super) async fn review_text(&mut self, room: &RoomName, text: &str) -> Result<(), Problem> {
         self.review(Entry::Text(text), room).await
     }
 
@@ -226,16 +225,16 @@ impl Context {
         }
     }
 
-    async fn review(&mut self, entry: Entry<'_>, room: &RoomName) -> Result<(), Failure> {
+    async fn review(&mut self, entry: Entry<'_>, room: &RoomName) -> Result<(), Problem> {
         match review(entry, &Facts::new(Some(room), &self.teams), self.policy) {
             Verdict::GoOn => Ok(()),
             Verdict::Ask(question) => Box::pin(self.confirm(&question)).await,
-            Verdict::Refuse(problem) => Err(problem.into()),
+            Verdict::Refuse(problem) => Err(problem),
         }
     }
 
     /// Says what a chat would show as the alerts of a room.
-    pub(super) async fn warn_of_alerts(&mut self, room: &RoomName) -> Result<(), Failure> {
+    pub(super) async fn warn_of_alerts(&mut self, room: &RoomName) -> Result<(), Problem> {
         let warnings = Box::pin(warnings::of_alerts(&self.client, room)).await;
         if !warnings.is_empty() {
             // The command may have brought a room of the same name.
@@ -248,9 +247,9 @@ impl Context {
     }
 
     /// Stops the node if it runs in this process, and waits until all output has been written.
-    pub(crate) async fn close(mut self) -> Result<(), Failure> {
+    pub(crate) async fn close(mut self) -> Result<(), Problem> {
         self.client.shutdown().await;
-        self.printer.stdout.finish().await.map_err(Failure::from)
+        self.printer.stdout.finish().await.map_err(Problem::from)
     }
 }
 
@@ -267,7 +266,6 @@ mod tests {
     use distchat_client::base::stdio::output::SessionOutput;
     use distchat_client::output::printer::OutputFormat;
     use distchat_client::rpc::FrontEnd;
-    use distchat_client::rpc::exit::UNCONFIRMED;
     use distchat_samples::room_name;
 
     /// A pipe whose reader has gone.
@@ -305,11 +303,11 @@ mod tests {
     async fn send_waits_for_receipts_with_closed_stdout() {
         let (mut context, verb) = unread("distchat --json send general --wait 1 --timeout 0.01 hello").await;
         let failure = verb.run(&mut context).await.unwrap_err();
-        assert_eq!(failure.code, UNCONFIRMED, "{failure:?}");
+        assert_eq!(failure.code, Code::Unconfirmed, "{failure:?}");
         let room = context.client.open_room(&room_name("general")).await.unwrap();
         assert_eq!(room.lines(distchat_node::Page::Newest(10)).await.unwrap().len(), 1);
         assert!(!context.printer.stdout.is_pending());
-        assert_eq!(context.close().await.unwrap_err().code, 0);
+        assert_eq!(context.close().await.unwrap_err().code, Code::Unread);
     }
 
     #[tokio::test]

@@ -5,17 +5,16 @@ use distchat_client::execute::session;
 use distchat_client::features::private::report::PrivateReport;
 use distchat_client::features::{notify, private};
 use distchat_client::model::report::Report;
-use distchat_client::rpc::exit::Failure;
-use distchat_client::rpc::{Events, Notification};
-use distchat_node::{Event, Update};
+use distchat_client::rpc::{Events, Notification, Problem};
+use distchat_node::Update;
 
 /// Runs until a signal ends it, with notifications for new messages. Prints only that it is ready, and what [`is_news`] selects.
-pub(super) async fn run(context: &mut Context) -> Result<(), Failure> {
+pub(super) async fn run(context: &mut Context) -> Result<(), Problem> {
     let events = context.client.notices().await;
     notify::beside(context.client.clone(), context.args.notifications(), Box::pin(serve(context, events))).await
 }
 
-async fn serve(context: &mut Context, mut events: Events) -> Result<(), Failure> {
+async fn serve(context: &mut Context, mut events: Events) -> Result<(), Problem> {
     let mut rooms = context.args.rooms.clone();
     if !context.args.rooms_are_given {
         // Only open rooms notify. The node opens the private ones by itself.
@@ -37,7 +36,7 @@ async fn serve(context: &mut Context, mut events: Events) -> Result<(), Failure>
         context.say(report).await?;
     }
     if let Some(failure) = outcome.failure {
-        return Err(Failure::unexpected(failure));
+        return Err(Problem::unexpected(failure));
     }
     // No update reports the invitations and moves that came before or during the start.
     for waiting in private::waiting(&context.client).await {
@@ -66,6 +65,9 @@ fn is_news(update: &Update) -> bool {
             | Update::Moved(_)
             | Update::Team { .. }
             | Update::RelayProposed(_)
-            | Update::Event(Event::Room { .. } | Event::ClockOff { .. } | Event::Forked { .. } | Event::Warning { .. })
+            | Update::Room { .. }
+            | Update::ClockOff { .. }
+            | Update::Forked { .. }
+            | Update::Warning { .. }
     )
 }

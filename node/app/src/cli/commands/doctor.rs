@@ -3,9 +3,8 @@
 use std::io::Write;
 
 use clap::Args;
-use distchat_client::base::wording::Wording;
 use distchat_client::base::{address, escape};
-use distchat_client::rpc::exit::{self, Failure};
+use distchat_client::rpc::{Problem, exit};
 use distchat_node::{Builder, Multiaddr};
 
 use crate::doctor::{self, worst};
@@ -30,7 +29,7 @@ pub(crate) struct Doctor {
 
 impl Doctor {
     /// Examines the machine. `node` is started only to test relays.
-    pub(in crate::cli) async fn run(&self, node: Builder, json: bool) -> Result<(), Failure> {
+    pub(in crate::cli) async fn run(&self, node: Builder, json: bool) -> Result<(), Problem> {
         let mut config = node.config().clone();
         config.connect.extend(self.addresses.iter().cloned());
         let mut progress = |doing: &str| {
@@ -41,12 +40,12 @@ impl Doctor {
         let text = if json {
             findings.iter().map(|finding| doctor::json(finding) + "\n").collect()
         } else {
-            doctor::text(&findings, Wording::of_stdout())
+            doctor::text(&findings)
         };
         exit::print(&text)?;
-        match worst(&findings).exit_code() {
-            0 => Ok(()),
-            code => Err(Failure { message: String::new(), code }),
+        match worst(&findings).code() {
+            None => Ok(()),
+            Some(code) => Err(Problem::already_told(code)),
         }
     }
 }

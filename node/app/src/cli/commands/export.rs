@@ -13,8 +13,7 @@ use distchat_client::features::private::via::gaps;
 use distchat_client::model::command::Command;
 use distchat_client::model::counts;
 use distchat_client::model::report::Report;
-use distchat_client::rpc::Room;
-use distchat_client::rpc::exit::Failure;
+use distchat_client::rpc::{Problem, Room};
 use distchat_node::RoomName;
 use distchat_node::bundle::Writer;
 use distchat_node::durable::{self, Readers, Replacement};
@@ -91,10 +90,15 @@ impl Write for Sink {
 }
 
 impl Export {
-    pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
-        let output = self.output.as_ref().filter(|path| *path != Path::new("/dev/stdout"));
+    /// Returns `None` for stdout.
+    pub(super) fn file(&self) -> Option<&PathBuf> {
+        self.output.as_ref().filter(|path| *path != Path::new("/dev/stdout"))
+    }
+
+    pub(super) async fn run(&self, context: &mut Context) -> Result<(), Problem> {
+        let output = self.file();
         if output.is_none() && std::io::stdout().is_terminal() {
-            return Err(Failure::usage("the output is binary: write it to a file with -o FILE".to_owned()));
+            return Err(Problem::usage("the output is binary: write it to a file with -o FILE".to_owned()));
         }
         if let Some(path) = output.cloned() {
             blocking(move || secrets::check_replaceable(&path)).await?;
@@ -130,13 +134,13 @@ impl Export {
             context.say(&Report::Exported { room: self.target.clone(), messages, file }).await?;
         }
         match gaps::notice(&open_gaps) {
-            Some(missing_days) => Err(Failure::unconfirmed(missing_days)),
+            Some(missing_days) => Err(Problem::unconfirmed(missing_days)),
             None => Ok(()),
         }
     }
 
     /// Writes all pages, finishes the sink, and returns the number of messages.
-    async fn write(&self, room: &Room, full_name: RoomName, sink: Sink) -> Result<u64, Failure> {
+    async fn write(&self, room: &Room, full_name: RoomName, sink: Sink) -> Result<u64, Problem> {
         let total = room.fingerprint().await?.messages;
         let progress = ProgressDisplay::new(self.target.as_str(), total);
         let mut writer = Writer::new(BufWriter::new(sink), full_name);
@@ -169,11 +173,11 @@ impl Export {
     async fn blocking<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> std::io::Result<T> + Send + 'static,
-    ) -> Result<T, Failure> {
+    ) -> Result<T, Problem> {
         let done = tokio::task::spawn_blocking(work).await.unwrap_or_else(|error| Err(std::io::Error::other(error)));
         done.map_err(|error| match &self.output {
             None => OutputClosed::from(error).into(),
-            Some(path) => Failure::unexpected(format!("{} cannot be written: {error}", path.display())),
+            Some(path) => Problem::unexpected(format!("{} cannot be written: {error}", path.display())),
         })
     }
 }

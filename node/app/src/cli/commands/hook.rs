@@ -4,8 +4,7 @@ use clap::Args;
 use distchat_client::features::hooks::HookAction;
 use distchat_client::features::hooks::left_behind;
 use distchat_client::model::command::Command;
-use distchat_client::rpc::exit::Failure;
-use distchat_client::rpc::hooks;
+use distchat_client::rpc::{Problem, hooks};
 use distchat_node::RoomName;
 
 use super::{Context, lists_people};
@@ -52,8 +51,8 @@ impl Hook {
 }
 
 /// Waits until the hooks are served and their rooms are open, and warns of those that do not work.
-pub(super) async fn check(context: &mut Context) -> Result<(), Failure> {
-    // An error is ignored: an older node has no hooks, and a current one reports an unreadable file itself.
+pub(super) async fn check(context: &mut Context) -> Result<(), Problem> {
+    // An error is ignored: the node reports an unreadable file itself.
     for warning in context.client.hooks().await.unwrap_or_default().iter().filter_map(hooks::Hook::warning) {
         context.notice(warning).await?;
     }

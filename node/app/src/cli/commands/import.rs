@@ -8,10 +8,9 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use distchat_client::model::report::Report;
-use distchat_client::rpc::exit::Failure;
-use distchat_client::rpc::{Bytes, IMPORT_PAGE, Room, listed_len};
+use distchat_client::rpc::{Bytes, IMPORT_PAGE, Problem, Room, listed_len};
 use distchat_node::bundle::{Part, Reader, Tally, author_of};
-use distchat_node::{Imported, RoomName};
+use distchat_node::{Code, Imported, RoomName};
 use tokio::sync::mpsc;
 
 use super::Context;
@@ -51,7 +50,7 @@ struct Condition {
 type ImportRooms = BTreeMap<RoomName, Imported>;
 
 impl Import {
-    pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+    pub(super) async fn run(&self, context: &mut Context) -> Result<(), Problem> {
         let mut files: Vec<(Condition, ImportRooms)> = Vec::new();
         for path in &self.files {
             files.push(import_file(context, path).await?);
@@ -76,9 +75,9 @@ impl Import {
             }
         }
         if !refusals.is_empty() {
-            return Err(Failure::usage(refusals.join("; ")));
+            return Err(Problem::usage(refusals.join("; ")));
         }
-        if is_intact { Ok(()) } else { Err(Failure::damaged()) }
+        if is_intact { Ok(()) } else { Err(Problem::already_told(Code::Damaged)) }
     }
 
     /// A message without a valid signature is *unvouched* until a later message of its author contains its hash. That one may
@@ -87,7 +86,7 @@ impl Import {
         &self,
         context: &mut Context,
         files: &mut [(Condition, ImportRooms)],
-    ) -> Result<(), Failure> {
+    ) -> Result<(), Problem> {
         let mut has_progressed = true;
         while has_progressed {
             has_progressed = false;
@@ -113,7 +112,7 @@ impl Import {
 }
 
 /// Imports a file.
-async fn import_file(context: &mut Context, path: &Path) -> Result<(Condition, ImportRooms), Failure> {
+async fn import_file(context: &mut Context, path: &Path) -> Result<(Condition, ImportRooms), Problem> {
     let (pages, mut receiver) = mpsc::channel(MAX_QUEUED_PAGES);
     let owned_path = path.to_owned();
     let reader = tokio::task::spawn_blocking(move || read(&owned_path, &pages));
@@ -146,10 +145,10 @@ async fn import_file(context: &mut Context, path: &Path) -> Result<(Condition, I
     match reader.await {
         Ok(Ok(condition)) => Ok((condition, rooms)),
         Ok(Err(error)) if error.kind() == ErrorKind::FileTooLarge => {
-            Err(Failure::usage(format!("{} is not an exported room: {error}", path.display())))
+            Err(Problem::usage(format!("{} is not an exported room: {error}", path.display())))
         }
-        Ok(Err(error)) => Err(Failure::unexpected(format!("{} cannot be read: {error}", path.display()))),
-        Err(error) => Err(Failure::unexpected(format!("reading failed: {error}; this is a bug in distchat"))),
+        Ok(Err(error)) => Err(Problem::unexpected(format!("{} cannot be read: {error}", path.display()))),
+        Err(error) => Err(Problem::unexpected(format!("reading failed: {error}; this is a bug in distchat"))),
     }
 }
 

@@ -4,11 +4,11 @@ use clap::{Args, Subcommand};
 use distchat_client::base::units;
 use distchat_client::execute::slash::room_name;
 use distchat_client::model::command::{Command, KEY_CHOSEN_LATER, Listing};
-use distchat_client::rpc::exit::Failure;
 use distchat_node::{Post, RoomName};
 
 use super::catch_up::CatchUp;
 use super::{Context, send};
+use distchat_client::rpc::Problem;
 
 #[derive(Clone, Debug, PartialEq, Eq, Subcommand)]
 pub(crate) enum LineVerb {
@@ -70,7 +70,7 @@ impl LineVerb {
         }
     }
 
-    pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+    pub(super) async fn run(&self, context: &mut Context) -> Result<(), Problem> {
         if let Self::Edit { line, text, yes } = self {
             send::check_quoted(text, *yes)?;
             if !yes {

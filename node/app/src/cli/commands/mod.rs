@@ -38,8 +38,7 @@ use distchat_client::features::devices::old_key;
 use distchat_client::features::team::groups;
 use distchat_client::features::undelivered::Written;
 use distchat_client::model::command::Command;
-use distchat_client::rpc::FrontEnd;
-use distchat_client::rpc::exit::Failure;
+use distchat_client::rpc::{FrontEnd, Problem};
 use distchat_node::RoomName;
 
 pub(crate) use self::{backup::BackupJob, context::Context};
@@ -190,25 +189,34 @@ impl Verb {
         }
     }
 
+    /// Whether stdout gets a file's content, among which no JSON may stand. Blocks.
+    pub(super) fn writes_bytes_to_stdout(&self) -> bool {
+        match self {
+            Self::Export(export) => export.file().is_none(),
+            Self::Get(get) => get.writes_to_stdout(),
+            _ => false,
+        }
+    }
+
     /// Returns the command's result if a signal has ended it.
-    pub(super) fn interrupted(&self) -> Result<(), Failure> {
+    pub(super) fn interrupted(&self) -> Result<(), Problem> {
         match self {
             // These run until a signal ends them.
             Self::Daemon | Self::Tail(_) | Self::Web(_) => Ok(()),
             Self::Lab(lab) if !lab.check => Ok(()),
-            _ => Err(Failure::unexpected("the command was interrupted before it was done".to_owned())),
+            _ => Err(Problem::unexpected("the command was interrupted before it was done".to_owned())),
         }
     }
 
     /// Runs the command. A person sees the titles of private rooms, also in its error.
-    pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+    pub(super) async fn run(&self, context: &mut Context) -> Result<(), Problem> {
         context.load_titles().await;
         let result = Box::pin(self.run_with_warnings(context)).await;
-        result.map_err(|failure| Failure { message: context.printer.with_titles(&failure.message), ..failure })
+        result.map_err(|failure| Problem { message: context.printer.with_titles(&failure.message), ..failure })
     }
 
     /// Runs the command, between the warnings about its room.
-    async fn run_with_warnings(&self, context: &mut Context) -> Result<(), Failure> {
+    async fn run_with_warnings(&self, context: &mut Context) -> Result<(), Problem> {
         let room = self.resolved_room();
         let written_room = if self.writes() { room.as_ref() } else { None };
         if let Some(target) = self.target_to_confirm() {
@@ -248,7 +256,7 @@ impl Verb {
         let result = match (result, self.written(room.as_ref())) {
             (Ok(()), Some(written)) => {
                 let checking = context.policy.waiting.check_handover(&context.client, written);
-                Box::pin(checking).await.map_err(Failure::from)
+                Box::pin(checking).await
             }
             (result, _) => result,
         };
@@ -276,12 +284,11 @@ impl Verb {
     }
 
     /// Waits for what the command depends on, and reminds the user of an unfinished `retire`.
-    async fn prepare(&self, context: &mut Context, room: Option<&RoomName>) -> Result<(), Failure> {
+    async fn prepare(&self, context: &mut Context, room: Option<&RoomName>) -> Result<(), Problem> {
         let may_have_successor = room.is_some_and(|room| RoomKind::of(room).successor() == Successor::SameName);
         if self.writes() && may_have_successor {
-            // Wait for news from the user's other devices, where the alias may lead to a successor by now. The error is
-            // ignored, since a node of an older release lacks this operation.
-            let _ = context.client.await_devices().await;
+            // Wait for news from the user's other devices, where the alias may lead to a successor by now.
+            context.client.await_devices().await?;
         }
         if matches!(self, Self::Daemon | Self::Web(_)) {
             hook::check(context).await?;
@@ -318,7 +325,7 @@ impl Verb {
         }
     }
 
-    async fn perform(&self, context: &mut Context) -> Result<(), Failure> {
+    async fn perform(&self, context: &mut Context) -> Result<(), Problem> {
         match self {
             Self::Send(send) => send.run(context).await,
             Self::Tail(tail) => tail.run(context).await,

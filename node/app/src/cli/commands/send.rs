@@ -11,8 +11,7 @@ use distchat_client::execute::slash::room_name;
 use distchat_client::model::command::{Command, DeliveryWait};
 use distchat_client::model::report::Report;
 use distchat_client::rpc::Problem;
-use distchat_client::rpc::exit::Failure;
-use distchat_node::{Key, MAX_BODY, Message, Post, PostToken, RoomName};
+use distchat_node::{Code, Key, Line, MAX_BODY, Post, PostToken, RoomName};
 
 use super::Context;
 use crate::cli::terminal::stdin;
@@ -61,10 +60,10 @@ impl Send {
     }
 
     /// Opens the room before it reads stdin, so that a wrong name is refused before the message is typed.
-    pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+    pub(super) async fn run(&self, context: &mut Context) -> Result<(), Problem> {
         check_quoted(&self.text, self.yes)?;
         if self.lines && !self.reads_stdin() {
-            return Err(Failure::usage("--lines reads stdin, so it cannot be used with a TEXT".to_owned()));
+            return Err(Problem::usage("--lines reads stdin, so it cannot be used with a TEXT".to_owned()));
         }
         let execution = execute::ExecutionContext { token: self.token, ..context.execution_in(None) };
         let opened = context.execute(execution.clone(), Command::WriteTo(self.target.clone())).await?;
@@ -84,14 +83,14 @@ impl Send {
         let delivery =
             DeliveryWait { last, is_new_room: opened.is_new_room, receipts: self.wait, timeout: self.timeout };
         context.execute(execution, Command::Deliver(delivery)).await?;
-        if skipped > 0 { Err(Failure::usage(format!("lines that were not sent: {skipped}"))) } else { Ok(()) }
+        if skipped > 0 { Err(Problem::usage(format!("lines that were not sent: {skipped}"))) } else { Ok(()) }
     }
 }
 
 /// Refuses a `--yes` that may be a word of the text, as in `apt install --yes jq`.
-pub(super) fn check_quoted(words: &[String], has_yes: bool) -> Result<(), Failure> {
+pub(super) fn check_quoted(words: &[String], has_yes: bool) -> Result<(), Problem> {
     if has_yes && words.len() > 1 {
-        return Err(Failure::usage("--yes may be a word of the text: put the text in quotes".to_owned()));
+        return Err(Problem::usage("--yes may be a word of the text: put the text in quotes".to_owned()));
     }
     Ok(())
 }
@@ -99,11 +98,11 @@ pub(super) fn check_quoted(words: &[String], has_yes: bool) -> Result<(), Failur
 async fn report_posted(
     context: &mut Context,
     room: &RoomName,
-    posted: Option<Message>,
-) -> Result<Option<Key>, Failure> {
+    posted: Option<Box<Line>>,
+) -> Result<Option<Key>, Problem> {
     let Some(message) = posted else { return Ok(None) };
     let key = message.key;
-    context.say_if_read(&Report::Posted { room: room.clone(), line: Box::new(message.into()) }).await?;
+    context.say_if_read(&Report::Posted { room: room.clone(), line: message }).await?;
     Ok(Some(key))
 }
 
@@ -115,7 +114,7 @@ async fn send_lines(
     room: &RoomName,
     has_yes: bool,
     skipped: &mut u64,
-) -> Result<Option<Key>, Failure> {
+) -> Result<Option<Key>, Problem> {
     let mut stdin = stdin(ENDLESS)?;
     let mut outbox = Outbox::new(context.client.clone(), context.policy);
     let mut reading = true;
@@ -136,7 +135,7 @@ async fn send_lines(
                         if let Some(doubt) = doubt {
                             *skipped += 1;
                             let message = format!("line {number} was not sent: {doubt}; --yes sends such lines, too");
-                            context.say_if_read(&Report::Error { code: "held-back".into(), message }).await?;
+                            context.say_if_read(&Report::Error { code: Code::HeldBack, message }).await?;
                         } else {
                             outbox.post(number, room.clone(), Post::text(line));
                         }
@@ -144,27 +143,27 @@ async fn send_lines(
                     Some(StdinEvent::Undecodable(error)) => {
                         *skipped += 1;
                         let message = format!("line {number} was not sent: {error}");
-                        context.say_if_read(&Report::Error { code: "not-utf8".into(), message }).await?;
+                        context.say_if_read(&Report::Error { code: Code::NotUtf8, message }).await?;
                     }
                     Some(StdinEvent::TooLong(length)) => {
                         *skipped += 1;
                         let message = format!("line {number} was not sent: it has {length} bytes, and the limit is {MAX_BODY}");
-                        context.say_if_read(&Report::Error { code: "too-long".into(), message }).await?;
+                        context.say_if_read(&Report::Error { code: Code::TooLong, message }).await?;
                     }
                     Some(StdinEvent::Endless(limit)) => {
                         let why = format!("line {number} has more than {limit} bytes, so the rest of the input is not read");
                         reading = false;
-                        failure = Some(Failure::usage(why));
+                        failure = Some(Problem::usage(why));
                     }
                     Some(StdinEvent::Broken(why)) => {
                         reading = false;
-                        failure = Some(Failure::unexpected(why));
+                        failure = Some(Problem::unexpected(why));
                     }
                 }
             },
             Some(finished) = outbox.next() => match finished {
                 // A line can pass the check above and fail here, since a conversation has a lower limit.
-                Finished::Post { number, result: Err(problem), .. } if problem.code == "too-long" => {
+                Finished::Post { number, result: Err(problem), .. } if problem.code == Code::TooLong => {
                     *skipped += 1;
                     let message = format!("line {number} was not sent: {problem}");
                     context.say_if_read(&Report::Error { code: problem.code, message }).await?;
@@ -173,7 +172,7 @@ async fn send_lines(
                 Finished::Post { result: Err(problem), .. } => {
                     outbox.discard_waiting();
                     reading = false;
-                    failure.get_or_insert(problem.into());
+                    failure.get_or_insert(problem);
                 }
                 Finished::Mentions(notices) => {
                     for notice in notices {
@@ -212,7 +211,7 @@ fn within_limit(input: StdinEvent) -> StdinEvent {
 }
 
 /// Reads all of stdin as one message.
-async fn read_all() -> Result<String, Failure> {
+async fn read_all() -> Result<String, Problem> {
     let mut stdin = stdin(LONGEST)?;
     let mut text = String::new();
     while let Some(input) = stdin.next().await {
@@ -225,17 +224,17 @@ async fn read_all() -> Result<String, Failure> {
                 let number = text.lines().count() + 1;
                 let message =
                     format!("nothing was sent, because of line {number}: {error}; convert the input to UTF-8");
-                return Err(Problem::new("not-utf8", message).into());
+                return Err(Problem::new(Code::NotUtf8, message));
             }
             StdinEvent::TooLong(length) | StdinEvent::Endless(length) => return Err(too_long(length, "")),
-            StdinEvent::Broken(why) => return Err(Failure::unexpected(why)),
+            StdinEvent::Broken(why) => return Err(Problem::unexpected(why)),
         }
     }
     Ok(text.trim_end_matches('\n').to_owned())
 }
 
-fn too_long(length: usize, advice: &str) -> Failure {
-    Failure::usage(format!(
+fn too_long(length: usize, advice: &str) -> Problem {
+    Problem::usage(format!(
         "the message has at least {length} bytes, and the limit is {MAX_BODY}: send it in parts{advice}"
     ))
 }

@@ -3,10 +3,10 @@
 use clap::Args;
 use distchat_client::features::team::TeamAction;
 use distchat_client::model::command::Command;
-use distchat_client::rpc::exit::Failure;
 
 use super::Context;
 use super::private::pasted;
+use distchat_client::rpc::Problem;
 
 /// Create a team, and manage its rooms and members.
 ///
@@ -31,7 +31,7 @@ impl Team {
         self.action.as_ref().is_some_and(TeamAction::may_end_invitations)
     }
 
-    pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+    pub(super) async fn run(&self, context: &mut Context) -> Result<(), Problem> {
         let mut action = self.action.clone().unwrap_or(TeamAction::List);
         if let TeamAction::Create { via: Some(address), .. } | TeamAction::Via { address: Some(address), .. } =
             &mut action

@@ -4,9 +4,8 @@ use clap::Args;
 use distchat_client::features::private::PrivateAction;
 use distchat_client::model::command::Command;
 use distchat_client::model::report::Report;
-use distchat_client::rpc::Step;
-use distchat_client::rpc::exit::Failure;
-use distchat_node::Trust;
+use distchat_client::rpc::{Problem, Step};
+use distchat_node::{Code, Trust};
 
 use super::Context;
 use super::progress::ProgressDisplay;
@@ -25,14 +24,14 @@ pub(crate) struct Verify {
 }
 
 impl Verify {
-    pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+    pub(super) async fn run(&self, context: &mut Context) -> Result<(), Problem> {
         let Some(who) = self.who.clone() else { return verify_histories(context).await };
         let trust = self.same.as_ref().map(|same| if same == "yes" { Trust::Verified } else { Trust::Mismatch });
         context.run(None, Command::Private(PrivateAction::Verify(who, trust))).await
     }
 }
 
-async fn verify_histories(context: &mut Context) -> Result<(), Failure> {
+async fn verify_histories(context: &mut Context) -> Result<(), Problem> {
     let mut is_intact = true;
     let mut progress = None;
     while let Some(step) = context.client.verify_step().await? {
@@ -51,5 +50,5 @@ async fn verify_histories(context: &mut Context) -> Result<(), Failure> {
             }
         }
     }
-    if is_intact { Ok(()) } else { Err(Failure::damaged()) }
+    if is_intact { Ok(()) } else { Err(Problem::already_told(Code::Damaged)) }
 }

@@ -53,7 +53,7 @@ pub(super) const EXIT_CODES: &[(&str, &str)] = &[
         "2",
         "An invalid option or argument, also in the environment or the configuration file; a message that is empty or \
          too long, or could reach the wrong reader; a link code that is wrong, used or refused; a key that was replaced; a team refuses an invitation \
-         or a change, or does not exist; `devices --forget`: that computer is connected",
+         or a change; `devices --forget`: that computer is connected",
     ),
     (
         "3",
@@ -73,7 +73,7 @@ pub(super) const EXIT_CODES: &[(&str, &str)] = &[
     ),
     (
         "8",
-        "No such room, person, file, profile, linked computer, relay, proposed relay or remembered address, or no \
+        "No such room, team, message, person, file, profile, linked computer, relay, proposed relay or remembered address, or no \
          message with these words",
     ),
     ("9", "`import`, `verify`, `share`, `get`, `backup`, `restore`: something is damaged or was changed"),

@@ -6,7 +6,7 @@ use std::time::Duration;
 use distchat_client::base::stdio::input::{self, LONGEST, StdinEvent};
 use distchat_client::model::policy::Stdin;
 use distchat_client::model::question::{Consent, Question};
-use distchat_client::rpc::exit::Failure;
+use distchat_client::rpc::Problem;
 
 /// How long a question with a time limit waits for the first key.
 const FIRST_KEY_TIMEOUT: Duration = Duration::from_secs(10);
@@ -40,7 +40,7 @@ impl Answers {
     }
 
     /// Returns whether the command may go on. `say` shows a notice.
-    pub(crate) async fn agrees(&mut self, question: &Question, mut say: impl FnMut(&str)) -> Result<bool, Failure> {
+    pub(crate) async fn agrees(&mut self, question: &Question, mut say: impl FnMut(&str)) -> Result<bool, Problem> {
         if !question.text.is_empty() {
             say(&question.text);
         }
@@ -62,7 +62,7 @@ impl Answers {
         })
     }
 
-    async fn read(&mut self) -> Result<bool, Failure> {
+    async fn read(&mut self) -> Result<bool, Problem> {
         if self.source != Stdin::Redirected {
             return Ok(read_from_terminal().await);
         }

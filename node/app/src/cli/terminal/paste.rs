@@ -4,7 +4,7 @@ use std::io::IsTerminal;
 use std::time::Duration;
 
 use distchat_client::base::stdio::input::{LONGEST, Stdin, StdinEvent};
-use distchat_client::rpc::exit::Failure;
+use distchat_client::rpc::Problem;
 
 /// How many bytes are read.
 const MAX_BYTES: usize = 1 << 20;
@@ -25,8 +25,8 @@ pub(crate) struct Expected {
 /// Reads stdin until the text is finished. Returns `None` if there is nothing but spaces.
 pub(crate) async fn read(
     Expected { what, hint, is_unfinished, drains_pipe }: Expected,
-    mut prompt: impl AsyncFnMut(String) -> Result<(), Failure>,
-) -> Result<Option<String>, Failure> {
+    mut prompt: impl AsyncFnMut(String) -> Result<(), Problem>,
+) -> Result<Option<String>, Problem> {
     let mut stdin = super::stdin(LONGEST)?;
     let is_typed = std::io::stdin().is_terminal();
     if is_typed {
@@ -41,13 +41,13 @@ pub(crate) async fn read(
                 if is_typed {
                     discard_rest_of_paste(&mut stdin).await;
                 }
-                return Err(Failure::usage(format!("the text cannot be read: {error}; give only the {what}")));
+                return Err(Problem::usage(format!("the text cannot be read: {error}; give only the {what}")));
             }
-            StdinEvent::Broken(message) => return Err(Failure::unexpected(message)),
+            StdinEvent::Broken(message) => return Err(Problem::unexpected(message)),
             // The input is too long, which does no harm if the rest is not needed.
             StdinEvent::Line(_) | StdinEvent::TooLong(_) | StdinEvent::Endless(_) => {
                 if drains_pipe || is_unfinished(&text) {
-                    return Err(Failure::usage(format!("this is not a valid {what}: the text is too long")));
+                    return Err(Problem::usage(format!("this is not a valid {what}: the text is too long")));
                 }
                 break;
             }

@@ -30,7 +30,7 @@ mod tests {
         let findings = untested(System::MacOs);
         assert!(findings[0].fix.contains("Local Network: allow DistributedChat"));
         assert!(findings[1].fix.contains("Notifications: allow Script Editor"));
-        assert_eq!(worst(&findings).exit_code(), 0);
+        assert_eq!(worst(&findings).code(), None);
         assert!(untested(System::Linux).is_empty());
         assert!(untested(System::Windows).is_empty());
     }

@@ -89,7 +89,7 @@ pub struct RoomMemory {
     /// The thread in which the text was being typed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub thread: Option<Key>,
-    /// Fields that earlier releases write. They are preserved for those releases, and for the node, which imports them.
+    /// Fields that earlier releases wrote. They are preserved, because the node may not have migrated them yet.
     #[serde(flatten)]
     released: BTreeMap<String, ciborium::Value>,
 }
@@ -199,17 +199,14 @@ fn create_private(path: &PathBuf) -> std::io::Result<std::fs::File> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use distchat_samples::message;
+    use distchat_samples::line;
 
     #[test]
     fn memory_round_trips() {
         let directory = tempfile::tempdir().unwrap();
         assert_eq!(Memory::read(directory.path()), Ok(Memory::default()));
-        let room = RoomMemory {
-            draft: "half a".to_owned(),
-            selected: Some(message(1, "ana", "x").key),
-            ..RoomMemory::default()
-        };
+        let room =
+            RoomMemory { draft: "half a".to_owned(), selected: Some(line(1, "ana", "x").key), ..RoomMemory::default() };
         let memory = Memory {
             typed: vec!["one".to_owned()],
             rooms: [("general".to_owned(), room)].into(),

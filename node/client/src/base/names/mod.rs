@@ -4,8 +4,8 @@ mod bot;
 
 use distchat_node::Line;
 
+use super::destination::Destination;
 use super::escape;
-use super::wording::Wording;
 
 const SHOWN_NICK_CHARS: usize = 32;
 
@@ -32,14 +32,14 @@ pub fn with_bot(line: &Line, author: String) -> String {
 ///
 /// In a pipe, `text` must have passed [`escape::visible`] already: dropping an invisible character later could join a `>` and a
 /// command.
-pub(crate) fn attributed(line: &Line, author: String, text: &str, wording: Wording) -> String {
+pub(crate) fn attributed(line: &Line, author: String, text: &str, destination: Destination) -> String {
     if line.bot.is_none() {
         return format!("{author} {text}");
     }
     let sender = with_bot(line, author);
     let said = format!("{sender}: {text}");
-    match wording {
-        Wording::Plain => said,
-        Wording::Released => bot::without_forged_sender(&said),
+    match destination {
+        Destination::Screen => said,
+        Destination::Pipe => bot::without_forged_sender(&said),
     }
 }

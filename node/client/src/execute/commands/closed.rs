@@ -10,28 +10,22 @@ use crate::base::hints::Step;
 use crate::model::report::Report;
 use crate::rpc::{Client, Problem};
 
-/// Takes a room off the user's list. Returns false if the node is too old for that: the caller must then leave the room.
-pub(super) async fn close(run: &mut Run, room: &RoomName) -> Result<bool, Problem> {
+/// Takes a room off the user's list.
+pub(super) async fn close(run: &mut Run, room: &RoomName) -> Result<(), Problem> {
     let node = run.node();
-    let is_remembered = match node.change_state(StateChange::Closed { room: room.clone(), closed: true }).await {
-        Ok(()) => true,
-        Err(problem) if problem.code == "node-too-old" => false,
-        Err(problem) => return Err(problem),
-    };
+    node.change_state(StateChange::Closed { room: room.clone(), closed: true }).await?;
     let level = node.profile_state().await?.notify_level(room);
-    let effect = if !is_remembered {
-        "is left; mentions there do not reach you, because an older distchat is running"
-    } else if level == NotifyLevel::None {
+    let effect = if level == NotifyLevel::None {
         "is closed; mentions there go only to your inbox"
     } else {
         "is closed; mentions there still reach you"
     };
     let way_back = run.policy().hints.word(Step::Reopen { room: room.as_str() });
     run.notice(format!("{room} {effect}; {way_back} opens it")).await;
-    Ok(is_remembered)
+    Ok(())
 }
 
-/// Receives the team rooms again that release 0.6 or a script has left, and marks them as closed on all devices.
+/// Receives the team rooms again that were left, as by a script, and marks them as closed on all devices.
 ///
 /// A node in another process may serve a bot that has left them on purpose. Then this only returns a notice that names them.
 pub async fn receive_left_rooms(node: &Client) -> Result<Option<Report>, Problem> {
@@ -63,9 +57,6 @@ fn left_notice(left: &[RoomName]) -> Report {
 
 /// Returns the rooms of the person's teams that the node stores, but does not receive.
 async fn left_rooms(node: &Client) -> Result<Vec<RoomName>, Problem> {
-    if !node.capabilities().teams {
-        return Ok(Vec::new());
-    }
     let mut left = Vec::new();
     for team in node.teams().await? {
         if team.standing == TeamStanding::Member {
@@ -84,7 +75,7 @@ async fn left_rooms(node: &Client) -> Result<Vec<RoomName>, Problem> {
 /// Tells people which rooms they have closed, and how to open one.
 pub(super) async fn list(run: &mut Run) -> Result<(), Problem> {
     let node = run.node();
-    if !run.policy().is_for_people() || !node.capabilities().teams {
+    if !run.policy().is_for_people() {
         return Ok(());
     }
     let state = node.profile_state().await?;

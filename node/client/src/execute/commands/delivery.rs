@@ -2,7 +2,7 @@
 //!
 //! A direct message is *carried* once another node has it in an envelope.
 
-use distchat_node::{Key, RoomName, RoomRelay};
+use distchat_node::{Code, Key, RoomName, RoomRelay};
 use tokio::time::{sleep, timeout};
 
 use super::run::Run;
@@ -60,7 +60,7 @@ async fn hand_over_repeated(run: &Run, room: &Room, message: Key) -> Result<(), 
         }
         let why =
             format!("this was saved here before, and nobody in {} is online to confirm that they have it", room.name());
-        return Err(Problem::new("unconfirmed", why));
+        return Err(Problem::new(Code::Unconfirmed, why));
     };
     confirmed.map(drop)
 }
@@ -76,9 +76,10 @@ async fn await_receipts(run: &mut Run, room: &Room, delivery: &DeliveryWait) -> 
             Ok(())
         }
         // The node has ended in the meantime, and there is no other.
-        Ok(Err(problem)) => {
-            Err(Problem::new("unconfirmed", format!("the message is stored here, and perhaps nowhere else: {problem}")))
-        }
+        Ok(Err(problem)) => Err(Problem::new(
+            Code::Unconfirmed,
+            format!("the message is stored here, and perhaps nowhere else: {problem}"),
+        )),
         Err(_elapsed) => {
             let receipts = room.receipts(vec![last]).await?;
             let confirmed = match receipts.first() {
@@ -93,7 +94,7 @@ async fn await_receipts(run: &mut Run, room: &Room, delivery: &DeliveryWait) -> 
                 "after {seconds} s, {confirmed} of {wanted} other members have the message on disk; it is stored \
                  here{relay}, and others get it when they connect"
             );
-            Err(Problem::new("unconfirmed", message))
+            Err(Problem::new(Code::Unconfirmed, message))
         }
     }
 }
@@ -159,7 +160,7 @@ async fn deposit(run: &mut Run, room: &Room, last: Key) -> Result<bool, Problem>
     let deposited = RelayReport::Deposited { room: name.clone(), relay: first.relay.clone() };
     run.tell(Report::Private(PrivateReport::Relay(deposited))).await;
     if let Some(message) = relays.iter().find_map(RoomRelay::clock_warning) {
-        run.tell(Report::Error { code: "relay-clock".into(), message }).await;
+        run.tell(Report::Error { code: Code::RelayClock, message }).await;
     }
     Ok(true)
 }

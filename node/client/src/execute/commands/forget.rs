@@ -1,6 +1,6 @@
 //! Deleting a room, or one author's messages in it, from this profile.
 
-use distchat_node::{AuthorId, DeviceKind, RoomName};
+use distchat_node::{AuthorId, Code, DeviceKind, RoomName};
 
 use super::rooms;
 use super::run::Run;
@@ -16,7 +16,7 @@ use crate::rpc::{Client, MEMBERS, Problem};
 
 pub(super) async fn room(run: &mut Run, yes: bool) -> Result<(), Problem> {
     let room = rooms::stored(run).await?;
-    let consequences = consequences(&run.node(), &room).await;
+    let consequences = consequences(&run.node(), &room).await?;
     run.notices(consequences).await;
     if yes {
         return delete_room(run).await;
@@ -33,7 +33,7 @@ pub(super) async fn delete_room(run: &mut Run) -> Result<(), Problem> {
     node.forget_room(room.clone()).await?;
     if let Some(directory) = node.directory() {
         let erased = erase::forget_room(directory.to_owned(), room.to_string()).await;
-        erased.map_err(|why| Problem::new("store", why))?;
+        erased.map_err(|why| Problem::new(Code::Store, why))?;
     }
     run.notice(format!("{room} is deleted from this profile")).await;
     // This fails if the team was forgotten with its last room.
@@ -84,13 +84,13 @@ fn before_deleting(room: &RoomName, prompt: String, deletion: Agreed) -> Questio
     question.answer("delete", Command::Agreed(deletion))
 }
 
-/// Returns what forgetting a room leaves, and what else it affects. An older node may report only some of that.
-async fn consequences(node: &Client, room: &RoomName) -> Vec<String> {
+/// Returns what forgetting a room leaves, and what else it affects.
+async fn consequences(node: &Client, room: &RoomName) -> Result<Vec<String>, Problem> {
     let mut all = Vec::new();
     if let Some(earlier) = roll::earlier_messages(node, room).await {
         all.push(format!("this keeps {earlier}: to delete those, too, `forget` each room"));
     }
-    let successions = node.successions().await.unwrap_or_default();
+    let successions = node.successions().await?;
     for succession in successions.iter().filter(|succession| succession.earlier == *room) {
         all.push(format!("{} then no longer shows the messages and files of {room}", succession.room));
         let awaited: Vec<String> = succession.awaited.iter().map(report::person).collect();
@@ -101,9 +101,9 @@ async fn consequences(node: &Client, room: &RoomName) -> Vec<String> {
             ));
         }
     }
-    let devices = node.devices().await.unwrap_or_default();
+    let devices = node.devices().await?;
     if devices.iter().any(|device| device.kind == DeviceKind::Linked) {
         all.push(format!("your other devices leave {room}, too, but keep its messages until you forget it on each"));
     }
-    all
+    Ok(all)
 }

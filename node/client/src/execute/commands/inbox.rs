@@ -1,6 +1,6 @@
 //! The commands for what concerns the user: `/inbox`, `/thread`, `/unread` and `/notify`.
 
-use distchat_node::{Key, Line, NotifyLevel, Page, Standing, StateChange, Thread};
+use distchat_node::{Code, Key, Line, NotifyLevel, Page, Standing, StateChange, Thread};
 
 use super::reading::mention_gaps;
 use super::run::Run;
@@ -119,5 +119,5 @@ async fn find(room: &Room, id: Option<&str>, what: &str, fits: fn(&Line) -> bool
         Some(id) => format!("message with the id {id}"),
         None => format!("recent {what}"),
     };
-    Err(Problem::new("nothing-to-answer", format!("{} has no {what}", room.name())))
+    Err(Problem::new(Code::NothingToAnswer, format!("{} has no {what}", room.name())))
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use distchat_node::{AuthorId, Multiaddr, PeerInfo, RoomId, RoomName};
+use distchat_node::{AuthorId, Code, Multiaddr, PeerInfo, RoomId, RoomName};
 
 use super::people::MAX_LISTED_MEMBERS;
 use super::rooms;
@@ -98,7 +98,7 @@ pub(super) async fn counters(run: &mut Run) -> Result<(), Problem> {
 
 pub(super) async fn connect(run: &mut Run, address: Multiaddr) -> Result<(), Problem> {
     if run.node().is_offline() {
-        return Err(Problem::new("offline", "you are offline: type /online first"));
+        return Err(Problem::new(Code::Offline, "you are offline: type /online first"));
     }
     let remember = true;
     run.node().connect(address.clone(), remember).await?;
@@ -122,7 +122,7 @@ pub(super) async fn set_offline(run: &mut Run, is_offline: bool) -> Result<(), P
 
 pub(super) async fn trace(run: &mut Run, on: Option<bool>) -> Result<(), Problem> {
     if !run.policy().is_for_people() {
-        return Err(Problem::new("only-on-screen", "JSON has no traces; its `synced` events report anti-entropy"));
+        return Err(Problem::new(Code::OnlyOnScreen, "JSON has no traces; its `synced` events report anti-entropy"));
     }
     let is_on = on.unwrap_or(!run.node().is_tracing());
     run.node().set_tracing(is_on).await?;

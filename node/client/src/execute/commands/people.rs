@@ -1,6 +1,6 @@
 //! The user's name, key and devices, and the members of a room.
 
-use distchat_node::{AuthorId, Config, StateChange};
+use distchat_node::{AuthorId, Code, Config, StateChange};
 
 use super::run::Run;
 use crate::execute::profile;
@@ -43,7 +43,7 @@ pub(super) async fn unmute(run: &mut Run, who: String) -> Result<(), Problem> {
 
 async fn set_muted(run: &mut Run, who: Option<String>, muted: bool) -> Result<(), Problem> {
     if !run.policy().is_person_in_chat() {
-        return Err(Problem::new("only-on-screen", "a script gets all messages: filter the output instead"));
+        return Err(Problem::new(Code::OnlyOnScreen, "a script gets all messages: filter the output instead"));
     }
     let report = profile::mute(&run.room()?, who.as_deref(), muted).await?;
     run.tell(report).await;

@@ -7,9 +7,9 @@ use distchat_node::{Key, Line, Post, RoomName};
 use super::run::Run;
 use super::{people, readers, rooms, unlisted};
 use crate::base::clock;
+use crate::base::destination::Destination;
 use crate::base::names::attributed;
 use crate::base::room_kind::RoomKind;
-use crate::base::wording::Wording;
 use crate::execute::profile;
 use crate::execute::target::{self, DefaultTarget};
 use crate::features::private::via::mailbox;
@@ -49,10 +49,6 @@ pub(super) async fn write_to(run: &mut Run, mut name: RoomName) -> Result<(), Pr
             return run.ask(question).await;
         }
         name = conversation_with_recipient(run, &name).await?;
-    }
-    if run.context.token.is_some() && !node.capabilities().tokens {
-        let why = "the distchat that is running is an older release, which ignores --token: restart it";
-        return Err(Problem::new("node-too-old", why));
     }
     run.outcome.is_new_room = !rooms::is_stored(&node, &name).await?;
     let nick = people::nick_for_nameless(run).await?;
@@ -115,8 +111,7 @@ async fn post_in(run: &mut Run, room: &Room, mut post: Post, id: Option<&str>) -
             *target = line.key;
         }
         confirmation_text = confirmation(&post, &line);
-        if run.context.adds_reaction
-            && let Post::Reaction { emoji, .. } = &post
+        if let Post::Reaction { emoji, .. } = &post
             && !emoji.is_empty()
         {
             post = line.toggle_reaction(room.own_author(), emoji);
@@ -148,7 +143,6 @@ async fn store(run: &mut Run, room: &Room, post: Post) -> Result<Option<Key>, Pr
     let token = run.context.token;
     if let Some(guest) = run.context.guest {
         let is_line = post.is_line();
-        let post = room.supported_post(post, Some(guest)).await?;
         let key = room.post_as(guest, post, token).await?;
         return Ok(is_line.then_some(key));
     }
@@ -156,7 +150,7 @@ async fn store(run: &mut Run, room: &Room, post: Post) -> Result<Option<Key>, Pr
     let key = message.key;
     // Otherwise the line comes as an event, and its mentions are checked in the background.
     if !run.policy().shows_events {
-        run.tell(Report::Posted { room: room.name().clone(), line: Box::new(message.into()) }).await;
+        run.tell(Report::Posted { room: room.name().clone(), line: Box::new(message) }).await;
         if run.policy().checks_mentions() {
             let notices = mentions::check(run.node(), room.name().clone(), key, key).await;
             run.notices(notices).await;
@@ -232,7 +226,7 @@ fn confirmation(post: &Post, target: &Line) -> Option<String> {
         ));
     }
     let who = format!("<{}>", target.nick);
-    let said = attributed(target, who, &excerpt(target, SHORT_EXCERPT), Wording::Plain);
+    let said = attributed(target, who, &excerpt(target, SHORT_EXCERPT), Destination::Screen);
     Some(format!("message {id} is {done}: {said}"))
 }
 

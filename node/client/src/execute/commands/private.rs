@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use distchat_node::{AuthorId, DeviceKind, Lifetime, PrivateError, RoomName, Secret, TeamError, Trust, safety_code};
+use distchat_node::{
+    AuthorId, Code, DeviceKind, Lifetime, PrivateError, RoomName, Secret, TeamError, Trust, safety_code,
+};
 use futures::FutureExt;
 use futures::future::{BoxFuture, join, join_all};
 use tokio::time::{Instant, sleep};
@@ -52,7 +54,7 @@ pub(super) fn dispatch(run: &mut Run, action: PrivateAction) -> BoxFuture<'_, Re
 /// Fails unless this is a private room outside of a team.
 pub(super) fn require_private(room: Option<&RoomName>) -> Result<RoomName, Problem> {
     let Some(room) = room else {
-        return Err(Problem::new("room-not-open", "no private room is open; /private LABEL makes one"));
+        return Err(Problem::new(Code::RoomNotOpen, "no private room is open; /private LABEL makes one"));
     };
     match RoomKind::of(room) {
         RoomKind::Private => Ok(room.clone()),
@@ -105,9 +107,6 @@ async fn create(
 /// Tells a member of a team, who creates a private room beside it, how to make one inside it.
 async fn point_to_team(run: &Run, label: &RoomName, lifetime: Option<Lifetime>) -> Option<String> {
     let node = run.node();
-    if !node.capabilities().private_team_rooms {
-        return None;
-    }
     let mut teams = node.teams().await.ok()?;
     teams.retain(|team| team.role.is_some());
     let name = match &teams[..] {
@@ -257,7 +256,7 @@ async fn accept_and_fetch(run: &mut Run, which: Option<Secret<String>>) -> Resul
         }
         Some(text) if secret::has_relay_address(text.expose()) => {
             let why = "this is only a relay's address: an invitation begins with the room's label and a `~`";
-            return Err(Problem::new("bad-invitation", why));
+            return Err(Problem::new(Code::BadInvitation, why));
         }
         which => {
             fetch_received(run, which.as_ref()).await?;
@@ -282,7 +281,7 @@ async fn ask_about_rival(run: &mut Run, question: Question) -> Result<(), Proble
         return run.ask(question).await;
     }
     let facts = question.text.replace('\n', " ");
-    Err(Problem::new("held-back", format!("{facts} Nothing was accepted: name whose invitation you mean")))
+    Err(Problem::new(Code::HeldBack, format!("{facts} Nothing was accepted: name whose invitation you mean")))
 }
 
 /// Lets a node that has just started get what `accept` may mean.

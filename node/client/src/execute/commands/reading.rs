@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
-use distchat_node::{Found, Key, Line, Page, Query, RoomName};
+use distchat_node::{Code, Found, Key, Line, Page, Query, RoomName};
 
 use super::rooms;
 use super::run::Run;
@@ -152,7 +152,7 @@ async fn report_gaps(run: &mut Run, room: &Room, listing: &Listing, sync: bool) 
     let is_gap_listed =
         open.iter().any(|gap| listed.start.max(gap.from_ms.unwrap_or(0)) < listed.end.min(gap.until_ms));
     if is_gap_listed || may_fill_hole(room, listed).await? {
-        run.outcome.behind = Some(Problem::new("unconfirmed", notice));
+        run.outcome.behind = Some(Problem::new(Code::Unconfirmed, notice));
     } else {
         run.notice(notice).await;
     }
@@ -209,7 +209,7 @@ pub(super) async fn mention_gaps(run: &mut Run, rooms: &[RoomName]) -> Result<()
         return Ok(());
     }
     let node = run.node();
-    let mut open = if rooms.is_empty() { gaps::all(&node).await? } else { Vec::new() };
+    let mut open = if rooms.is_empty() { node.gaps().await? } else { Vec::new() };
     for room in rooms {
         open.extend(gaps::of(&node, room).await?);
     }
@@ -302,10 +302,10 @@ pub(super) async fn find(run: &mut Run, query: Query, newest: usize) -> Result<(
     }
     match hits {
         MAX_FOUND if newest > MAX_FOUND => {
-            Err(Problem::new("usage", format!("only the newest {MAX_FOUND} are shown: add words to find others")))
+            Err(Problem::new(Code::Usage, format!("only the newest {MAX_FOUND} are shown: add words to find others")))
         }
-        0 if is_complete => Err(Problem::already_told("nothing-found")),
-        0 => Err(Problem::new("search", "nothing was found so far; try again later")),
+        0 if is_complete => Err(Problem::already_told(Code::NothingFound)),
+        0 => Err(Problem::new(Code::Search, "nothing was found so far; try again later")),
         _ => Ok(()),
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use distchat_node::{RoomName, RoomRef, StateChange};
+use distchat_node::{Code, RoomName, RoomRef, StateChange};
 
 use super::run::Run;
 use super::{closed, unlisted};
@@ -17,7 +17,7 @@ use crate::features::team::private::{PrivateRoom, private_titles};
 use crate::features::team::{groups, sync, titles};
 use crate::model::question::switch;
 use crate::model::report::{Report, Row};
-use crate::rpc::{Client, Problem, Room};
+use crate::rpc::{Client, OrLog, Problem, Room};
 
 pub(super) async fn join(run: &mut Run, typed: RoomName) -> Result<(), Problem> {
     let node = run.node();
@@ -30,7 +30,7 @@ pub(super) async fn join(run: &mut Run, typed: RoomName) -> Result<(), Problem> 
     // A person has been asked already.
     let is_person = run.policy().is_person_in_chat();
     if !is_person && let Some(doubt) = Box::pin(target::doubt(&node, &name, is_person)).await? {
-        return Err(Problem::new("held-back", target::refusal_in_pipe(&doubt, &name)));
+        return Err(Problem::new(Code::HeldBack, target::refusal_in_pipe(&doubt, &name)));
     }
     // A room that is open already is entered all the same: it may be open only for as long as somebody reads it.
     let already_open = node.room_info(&name);
@@ -118,7 +118,10 @@ pub(super) async fn leave(run: &mut Run, named: Option<RoomName>) -> Result<(), 
     // A group message is only closed, as is a team's open room for a person: it leaves the list, but the node goes on receiving it.
     let can_close = name.team().is_some() && run.policy().is_person_in_chat() && node.room_info(&name).is_some();
     let keeps_receiving = match &private {
-        None if can_close => closed::close(run, &name).await?,
+        None if can_close => {
+            closed::close(run, &name).await?;
+            true
+        }
         Some(group) if group.details.is_group => {
             node.change_state(StateChange::Closed { room: name.clone(), closed: true }).await?;
             true
@@ -131,7 +134,7 @@ pub(super) async fn leave(run: &mut Run, named: Option<RoomName>) -> Result<(), 
         }
         match node.leave_room(name.clone()).await {
             // Another program has left the room, or it was never opened. This chat still has to switch away from it.
-            Err(problem) if problem.code == "room-not-open" && is_current => {}
+            Err(problem) if problem.code == Code::RoomNotOpen && is_current => {}
             left => left?,
         }
         if let Some(left) = private.filter(|private| !private.details.is_group) {
@@ -154,8 +157,7 @@ pub(super) async fn leave(run: &mut Run, named: Option<RoomName>) -> Result<(), 
 }
 
 async fn warn_of_hooks(run: &mut Run, name: &RoomName) {
-    // An older node has no hooks.
-    let hooks = run.node().hooks().await.unwrap_or_default();
+    let hooks = run.node().hooks().await.or_log();
     for hook in hooks {
         if hook.room == *name {
             let move_hooks = format!("`distchat hook move {name} NEW_ROOM`");
@@ -268,9 +270,7 @@ pub(super) async fn stored(run: &mut Run) -> Result<RoomName, Problem> {
         return Ok(name);
     }
     let message = format!("this profile has no room {name}: `distchat rooms` lists its rooms");
-    // This is a report, so that `--json` gets it on stdout. A shell prints a returned problem only on stderr.
-    run.tell(Report::Error { code: "no-such-room".into(), message }).await;
-    Err(Problem::already_told("no-such-room"))
+    Err(Problem::new(Code::NoSuchRoom, message))
 }
 
 /// Opens the current room, which must be stored. This is only a visit: what a user only reads does not stay in their chats.

@@ -1,10 +1,9 @@
 //! A command while it is carried out: what it has started from, and where its reports go.
 
-use distchat_node::{AuthorId, RoomName};
+use distchat_node::{AuthorId, Code, RoomName};
 use tokio::sync::mpsc;
 
 use crate::base::hints::Hints;
-use crate::base::wording::Wording;
 use crate::execute::{ExecutionContext, Outcome, profile};
 use crate::features::private::former;
 use crate::features::private::report::PrivateReport;
@@ -63,7 +62,7 @@ impl Run {
                 Hints::Controls => "choose or join it first".to_owned(),
                 Hints::Slash | Hints::Shell => format!("/join {name} opens it"),
             };
-            return Err(Problem::new("room-not-open", format!("the room {name} is not open; {advice}")));
+            return Err(Problem::new(Code::RoomNotOpen, format!("the room {name} is not open; {advice}")));
         };
         Ok(room.with_earlier(self.policy().is_for_people()))
     }
@@ -131,14 +130,10 @@ impl Run {
 
     /// Corrects the numbers of messages in a report for people, who count only lines: see [`counts`].
     async fn counted_for_reader(&self, mut report: Report) -> Report {
-        let ResultReader::People(wording) = self.policy().reader else { return report };
-        Box::pin(counts::count_lines(&self.context.node, &mut report)).await;
-        // In a pipe, the remaining reports keep the numbers that scripts expect.
-        if wording == Wording::Released {
-            return report;
+        if self.policy().reader == ResultReader::People {
+            Box::pin(counts::count_lines(&self.context.node, &mut report)).await;
         }
-        let recounted = Box::pin(counts::recount(&self.context.node, &report)).await;
-        recounted.unwrap_or(report)
+        report
     }
 }
 

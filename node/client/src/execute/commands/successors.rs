@@ -2,7 +2,7 @@
 //!
 //! A [`Roll`] lists who is invited to the new room.
 
-use distchat_node::RoomName;
+use distchat_node::{Code, RoomName};
 
 use super::private::{conclude, require_private};
 use super::run::Run;
@@ -58,7 +58,7 @@ async fn confirm_list(run: &mut Run, room: &RoomName, agreed: Agreed) -> Result<
     if run.policy().is_person() {
         return Ok(());
     }
-    Err(Problem::new("held-back", format!("{room} stays as it is until you repeat the command with `yes`")))
+    Err(Problem::new(Code::HeldBack, format!("{room} stays as it is until you repeat the command with `yes`")))
 }
 
 pub(super) async fn replace(run: &mut Run, roll: Roll) -> Result<(), Problem> {

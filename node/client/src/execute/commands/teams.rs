@@ -1,6 +1,6 @@
 //! The commands for teams: catching up, asking, acting, and letting the members hear of it.
 
-use distchat_node::{AuthorId, RoomName};
+use distchat_node::{AuthorId, Code, RoomName};
 use futures::future::try_join_all;
 use tokio::sync::watch;
 
@@ -58,7 +58,7 @@ pub(super) async fn prepare(run: &mut Run, mut action: TeamAction) -> Result<(),
     }
     if run.policy().asking == Asking::Never {
         let change = question.answers.first().map_or("do it", |answer| &answer.label);
-        return Err(Problem::new("usage", format!("{} Nothing was done: add --yes to {change}.", question.text)));
+        return Err(Problem::new(Code::Usage, format!("{} Nothing was done: add --yes to {change}.", question.text)));
     }
     run.ask(question).await
 }
@@ -67,7 +67,7 @@ pub(super) async fn prepare(run: &mut Run, mut action: TeamAction) -> Result<(),
 async fn ask_before_renaming(run: &mut Run, action: TeamAction, warning: String) -> Result<(), Problem> {
     if !run.policy().takes_answers() {
         let why = format!("{warning}; to rename the open room, use `distchat team rename` in a shell");
-        return Err(Problem::new("usage", why));
+        return Err(Problem::new(Code::Usage, why));
     }
     let consent = Consent::RequiredInTime { fallback: "nothing is changed" };
     let question = Question::yes_or_no("rename the open room?", consent).without_yes_flag();
@@ -81,7 +81,7 @@ async fn check_private_rooms(run: &Run, action: &mut TeamAction) -> Result<(), P
     let node = run.node();
     match action {
         TeamAction::Room { is_private: true, from: Some(_), .. } => {
-            Err(Problem::new("usage", "a private room begins empty: it cannot bring a history along"))
+            Err(Problem::new(Code::Usage, "a private room begins empty: it cannot bring a history along"))
         }
         TeamAction::Create { from: Some(source), .. } | TeamAction::Room { from: Some(source), .. } => {
             lookup::expand(&node, source, Purpose::Harmless).await?;
@@ -120,7 +120,7 @@ async fn refuse_return_by_name(node: &Client, team: &str, invitees: &[Invitee]) 
             let key = known.person.author.short();
             let why =
                 format!("nobody was invited: {fact}: if you do mean them, give the key {key} instead of the name");
-            return Err(Problem::new("wrong-reader", why));
+            return Err(Problem::new(Code::WrongReader, why));
         }
     }
     Ok(())
@@ -177,14 +177,6 @@ async fn catch_up_team(run: &Run, team: &str, action: &TeamAction) -> Result<(),
         fetched?;
     }
     Ok(())
-}
-
-/// Says so if the node can list only the latest changes of a team.
-async fn warn_of_short_log(run: &mut Run) {
-    if !run.node().capabilities().team_upkeep {
-        let text = "the distchat that is running is an older release, which shows at most 50 changes: restart it";
-        run.notice(text.to_owned()).await;
-    }
 }
 
 /// Titles are messages, so a node that has just started needs more than the rosters to know them.
@@ -261,7 +253,6 @@ pub(super) async fn perform(run: &mut Run, action: TeamAction) -> Result<(), Pro
     run.notices(access).await;
     match &action {
         TeamAction::List => closed::list(run).await?,
-        TeamAction::Log { .. } => warn_of_short_log(run).await,
         // Otherwise the user sees the node's warning if the relay does not answer.
         TeamAction::Via { team, .. } if !run.policy().shows_events => test_relay(run, team).await?,
         _ => {}
@@ -376,7 +367,7 @@ async fn fetch_all_files(run: &mut Run, team: &str, keys: &[String]) -> Result<(
     let patience = run.policy().waiting.for_files();
     let Ok(failures) = tokio::time::timeout(patience, team::files::fetch(&node, at_risk)).await else {
         let why = format!("nobody is removed yet, because the download of {names} goes on: repeat the removal later");
-        return Err(Problem::new("unconfirmed", why));
+        return Err(Problem::new(Code::Unconfirmed, why));
     };
     run.notices(failures).await;
     Ok(())

@@ -1,6 +1,6 @@
 //! The commands for a team's private rooms and group messages.
 
-use distchat_node::{AuthorId, Lifetime, Person, Post, RoomName, TeamError};
+use distchat_node::{AuthorId, Code, Lifetime, Person, Post, RoomName, TeamError};
 
 use super::run::Run;
 use super::{hooks, people};
@@ -39,12 +39,11 @@ pub(super) async fn create(
     with: &[String],
 ) -> Result<(), Problem> {
     let node = run.node();
-    private::require_capability(&node)?;
     let team = node.team(team_of(short_name)?).await?;
     let namesakes = lookup::fitting(&team, short_name);
     if namesakes.iter().any(|namesake| !namesake.is_left) {
         let why = format!("you already have a private room {short_name}: add people to it, or choose another name");
-        return Err(Problem::new("bad-room", why));
+        return Err(Problem::new(Code::BadRoom, why));
     }
     let colleagues = private::colleagues(&node, &team.name, with).await?;
     let authors: Vec<AuthorId> = colleagues.iter().map(|person| person.author).collect();
@@ -107,7 +106,7 @@ pub(super) async fn add(run: &mut Run, target: PrivateRoom, who: Option<Invitees
     refuse_group(run, &target)?;
     let Some(who) = who else {
         let why = format!("{shown} has no invitation to pass on: give `invite` the names of the colleagues to add");
-        return Err(Problem::new("team-room", why));
+        return Err(Problem::new(Code::TeamRoom, why));
     };
     catch_up_team(run, team).await?;
     let found = match who {
@@ -116,7 +115,7 @@ pub(super) async fn add(run: &mut Run, target: PrivateRoom, who: Option<Invitees
     };
     let added = found.map_err(|problem| Problem { message: format!("nobody was added: {problem}"), ..problem })?;
     if added.is_empty() {
-        return Err(Problem::new("usage", "nobody was added: name a colleague other than yourself"));
+        return Err(Problem::new(Code::Usage, "nobody was added: name a colleague other than yourself"));
     }
     people::name_before_writing(run).await?;
     for person in &added {
@@ -134,7 +133,7 @@ fn refuse_group(run: &Run, target: &PrivateRoom) -> Result<(), Problem> {
     }
     let write = run.policy().hints.word(Step::WriteToGroup);
     let why = format!("the people in a group message stay the same: {write} begins one with other people");
-    Err(Problem::new("team-room", why))
+    Err(Problem::new(Code::TeamRoom, why))
 }
 
 /// A node that has just started does not know yet who has joined the team, or was removed.
@@ -180,8 +179,7 @@ async fn deliver(run: &mut Run, target: &PrivateRoom, added: &[Person]) -> Resul
     // If the node ends with the command, the exit code tells.
     if !waiting.is_empty() && !run.policy().waiting.ends_node(&node) {
         let text = format!(
-            "{} has not reached {} yet: they get it once they are online with release 0.7 or later, while \
-             distchat runs here",
+            "{} has not reached {} yet: they get it once they are online while distchat runs here",
             target.shown(),
             names(&waiting)
         );
@@ -207,14 +205,14 @@ pub(super) async fn remove(run: &mut Run, target: PrivateRoom, who: &[String], y
     let shown = target.shown();
     let left_out = private::colleagues(&node, &target.team.name, who).await?;
     if left_out.is_empty() {
-        return Err(Problem::new("usage", "you cannot remove yourself: `/leave` in the chat leaves the room"));
+        return Err(Problem::new(Code::Usage, "you cannot remove yourself: `/leave` in the chat leaves the room"));
     }
     let mut staying = target.others(node.author());
     for person in &left_out {
         // Somebody who has returned to the team is listed as former, but still has the room's secret.
         let mut ever_inside = target.details.members.iter().chain(&target.details.former);
         if !ever_inside.any(|known| known.author == person.author) {
-            return Err(Problem::new("unknown-person", format!("{} is not in {shown}", name(person))));
+            return Err(Problem::new(Code::UnknownPerson, format!("{} is not in {shown}", name(person))));
         }
         staying.retain(|member| member.author != person.author);
     }
@@ -224,7 +222,7 @@ pub(super) async fn remove(run: &mut Run, target: PrivateRoom, who: &[String], y
     let text = format!(
         "Nobody can be removed from a private room, except by removing them from the team. The new room is for \
          {readers}, and begins empty. The old {shown} stays, and {without} can still read what is written there. \
-         Its members are asked before they write there, but those with release 0.7 only get a message."
+         Its members are asked before they write there."
     );
     let old_title = target.team.titles.get(&room).unwrap_or(&target.details.label);
     let fresh = FreshRoom {
@@ -238,7 +236,7 @@ pub(super) async fn remove(run: &mut Run, target: PrivateRoom, who: &[String], y
         return create_fresh(run, fresh).await;
     }
     if !policy.takes_answers() {
-        return Err(Problem::new("usage", format!("{text} Nothing was done: add `yes` to create the new room.")));
+        return Err(Problem::new(Code::Usage, format!("{text} Nothing was done: add `yes` to create the new room.")));
     }
     let consent = Consent::RequiredInTime { fallback: "nothing is changed" };
     let question = Question::yes_or_no(format!("create a new room without {without}?"), consent);
@@ -257,10 +255,7 @@ pub(super) async fn remove(run: &mut Run, target: PrivateRoom, who: &[String], y
 pub(super) async fn create_fresh(run: &mut Run, fresh: FreshRoom) -> Result<(), Problem> {
     let node = run.node();
     let old = run.current()?;
-    let room = match node.create_fresh_room(old.clone(), fresh.with.clone(), fresh.left_out).await {
-        Err(problem) if problem.code == "node-too-old" => create_unannounced(run, &old, &fresh.with).await?,
-        created => created?,
-    };
+    let room = node.create_fresh_room(old.clone(), fresh.with.clone(), fresh.left_out).await?;
     finish_creating(run, room.clone(), Some(fresh.title), &fresh.with).await?;
     if fresh.moves_hooks {
         return hooks::move_all(run, old, room).await;
@@ -271,17 +266,6 @@ pub(super) async fn create_fresh(run: &mut Run, fresh: FreshRoom) -> Result<(), 
         run.notices(warnings).await;
     }
     Ok(())
-}
-
-/// A node of release 0.7 cannot mark the old room.
-async fn create_unannounced(run: &mut Run, old: &RoomName, with: &[AuthorId]) -> Result<RoomName, Problem> {
-    let old = require(run, old).await?;
-    let short_name = RoomName::parse_local(&format!("{}/{}", old.team.name, old.details.label));
-    let short_name = short_name.map_err(|error| Problem::new("bad-label", error.to_string()))?;
-    let room = run.node().create_private_team_room(short_name, old.details.lifetime, with.to_vec()).await?;
-    let why = "the distchat that is running is an older release, so nobody is told in the old room: write that there";
-    run.notice(why.to_owned()).await;
-    Ok(room)
 }
 
 pub(super) async fn open_group(run: &mut Run, with: Vec<String>) -> Result<(), Problem> {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use distchat_node::RoomName;
+use distchat_node::{Code, RoomName};
 
 use crate::base::room_kind::RoomKind;
 use crate::features::private::secret;
@@ -54,7 +54,7 @@ async fn unopened_namesake(node: &Client, room: &RoomName) -> Option<String> {
     let is_known = match node.find_person(name.to_owned()).await {
         Ok(person) => person.author != node.author(),
         // Each of these errors shows that somebody has the name.
-        Err(problem) => ["ambiguous-person", "blocked", "wrong-reader"].contains(&&*problem.code),
+        Err(problem) => matches!(problem.code, Code::AmbiguousPerson | Code::Blocked | Code::WrongReader),
     };
     if let Some(direct) = RoomName::direct(name).ok().filter(|direct| is_known || direct.is_notes()) {
         return Some(format!("a direct message goes to {direct}"));

@@ -10,7 +10,7 @@ mod secrets;
 mod stray;
 pub mod target;
 
-use distchat_node::RoomName;
+use distchat_node::{Code, RoomName};
 
 use super::slash::room_name;
 use crate::features::team::rooms::TeamRooms;
@@ -87,7 +87,7 @@ struct Slip {
 
 impl Slip {
     fn new(question: Question) -> Self {
-        let refusal = Problem::new("held-back", question.text.replace('\n', " "));
+        let refusal = Problem::new(Code::HeldBack, question.text.replace('\n', " "));
         Self { question, refusal }
     }
 
@@ -100,7 +100,7 @@ impl Slip {
     }
 
     fn held_back(self, reason: String) -> Self {
-        Self { refusal: Problem::new("held-back", reason), ..self }
+        Self { refusal: Problem::new(Code::HeldBack, reason), ..self }
     }
 }
 

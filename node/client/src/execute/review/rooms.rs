@@ -1,6 +1,6 @@
 //! Commands that may reach the readers of another room than the user means.
 
-use distchat_node::RoomName;
+use distchat_node::{Code, RoomName};
 
 use super::{Facts, Slip};
 use crate::base::hints::Hints;
@@ -63,7 +63,7 @@ pub(super) fn failed_switch(command: &Command, facts: &Facts<'_>) -> Option<Slip
     let question = Question::new("another room", format!("The other room did not open, so you are still in {room}."))
         .answer(format!("go ahead in {audience}"), command.clone());
     let reason = format!("it is meant for a room that did not open; `/join {room}` continues in this one");
-    Some(Slip { question, refusal: Problem::new("room-not-open", reason) })
+    Some(Slip { question, refusal: Problem::new(Code::RoomNotOpen, reason) })
 }
 
 /// Finds a command that seems to mean a message of another room, but would choose one of the current room.

@@ -4,7 +4,7 @@ pub mod room_name;
 
 use std::borrow::Cow;
 
-use distchat_node::{Lifetime, LinkCode, NotifyLevel, Page, Post, RoomName, Trust};
+use distchat_node::{Code, Lifetime, LinkCode, NotifyLevel, Page, Post, RoomName, Trust};
 
 use crate::base::{address, emoji};
 use crate::features::private::invitees::Invitees;
@@ -470,12 +470,12 @@ fn parse(text: &str) -> Result<Command, Problem> {
         };
         let advice = explained.map_or(usual_advice, |(_, advice)| advice);
         let message = format!("there is no command {name}; {advice}");
-        return Err(Problem::new("unknown-command", message));
+        return Err(Problem::new(Code::UnknownCommand, message));
     };
     let parsed = (slash.parse)(Argument { name: &name, text: rest.trim() });
     parsed.map_err(|why| {
         let offer = room_name::corrected(&format!("/{text}")).map(|(name, _)| format!("; try {name}"));
-        Problem::new("usage", format!("{why}{}; usage: {}", offer.unwrap_or_default(), slash.usage))
+        Problem::new(Code::Usage, format!("{why}{}; usage: {}", offer.unwrap_or_default(), slash.usage))
     })
 }
 
@@ -648,7 +648,7 @@ mod tests {
             ("quit now", "usage", "usage: /quit"),
         ] {
             let complaint = parse(line).unwrap_err();
-            assert_eq!(complaint.code, code, "{line:?}");
+            assert_eq!(complaint.code.as_str(), code, "{line:?}");
             assert!(complaint.message.contains(expect), "{line:?}: {}", complaint.message);
         }
     }
@@ -658,7 +658,7 @@ mod tests {
         for Slash { usage, .. } in COMMANDS {
             let word = usage.trim_start_matches('/').split(' ').next().unwrap();
             let result = parse(word);
-            assert!(!result.is_err_and(|problem| problem.code == "unknown-command"), "{usage}");
+            assert!(!result.is_err_and(|problem| problem.code == Code::UnknownCommand), "{usage}");
         }
     }
 }

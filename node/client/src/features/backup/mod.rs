@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use crate::features::files::downloads;
 use crate::features::service::Service;
 use crate::rpc::Problem;
+use distchat_node::Code;
 
 /// Writes a backup to a new file among the user's downloads, and returns its path.
 ///
@@ -43,5 +44,5 @@ fn unused_path(folder: &Path, profile: &str) -> PathBuf {
 }
 
 fn failed(reason: &str) -> Problem {
-    Problem::new("backup", format!("no backup was made: {reason}"))
+    Problem::new(Code::Backup, format!("no backup was made: {reason}"))
 }

@@ -7,7 +7,7 @@ pub mod report;
 use distchat_node::{DeviceError, DeviceId, DeviceKind, LinkCode, LinkState};
 
 use self::report::DeviceReport;
-use crate::rpc::{Client, Problem};
+use crate::rpc::{Client, OrLog, Problem};
 
 /// How many digits of a device's id the user must give.
 const MIN_ID_DIGITS: usize = 4;
@@ -94,8 +94,8 @@ async fn find(node: &Client, digits: &str, kinds: &[DeviceKind]) -> Result<Optio
     Ok(devices.find_map(|device| Some((device.id.filter(is_meant)?, device.name))))
 }
 
-/// Whether the user has linked another device. A node of an older release knows of none.
+/// Whether the user has linked another device.
 pub(crate) async fn has_others(node: &Client) -> bool {
-    let devices = node.devices().await.unwrap_or_default();
+    let devices = node.devices().await.or_log();
     devices.iter().any(|device| device.kind == DeviceKind::Linked)
 }

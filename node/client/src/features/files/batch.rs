@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use distchat_node::{AuthorId, FileError, FileState, Key, SharedFile};
+use distchat_node::{AuthorId, Code, FileError, FileState, Key, SharedFile};
 use tokio::time::Instant;
 
 use super::find::RequestedFiles;
@@ -27,20 +27,20 @@ pub enum SaveNews {
 }
 
 /// The codes of problems that concern one file alone.
-const SINGLE_FILE_CODES: [&str; 10] = [
-    "file-exists",
-    "no-holder",
-    "no-such-file",
-    "wrong-bytes",
-    "wrong-size",
-    "file-quota",
-    "file-too-large",
-    "disk-full",
-    "unreadable",
-    "cancelled",
+const SINGLE_FILE_CODES: [Code; 10] = [
+    Code::FileExists,
+    Code::NoHolder,
+    Code::NoSuchFile,
+    Code::WrongBytes,
+    Code::WrongSize,
+    Code::FileQuota,
+    Code::FileTooLarge,
+    Code::DiskFull,
+    Code::Unreadable,
+    Code::Cancelled,
 ];
 /// The code with which a fetch is put off. It never reaches the user.
-const PUT_OFF_CODE: &str = "later";
+const PUT_OFF_CODE: Code = Code::Later;
 /// Once any file has been put off, a turn waits only this long for a holder. The node goes on looking between turns.
 const TURN_LENGTH: Duration = Duration::from_millis(250);
 /// How long a former member's file waits for another holder. Meeting the members through a relay takes some seconds.
@@ -64,7 +64,7 @@ pub struct Batch {
     /// The senders of the files in `put_off`. Their other files are the least likely to have a holder.
     absent_senders: BTreeSet<AuthorId>,
     /// The code of each failure so far.
-    failures: Vec<std::borrow::Cow<'static, str>>,
+    failures: Vec<Code>,
 }
 
 struct PutOff {
@@ -103,7 +103,7 @@ impl Batch {
         let target = match target {
             SaveTarget::File(path) if is_several || extracts => SaveTarget::Folder(path),
             SaveTarget::Stdout if files.len() > 1 || extracts => {
-                return Err(Problem::new("usage", "stdout takes one file as it is: give a folder with -o"));
+                return Err(Problem::new(Code::Usage, "stdout takes one file as it is: give a folder with -o"));
             }
             target => target,
         };
@@ -174,8 +174,8 @@ impl Batch {
         };
         let SavedFile { path, existed, left_out } = match self.take_turn(room, file, mode, progress).await {
             Err(problem) if problem.code == PUT_OFF_CODE => return Ok(Vec::new()),
-            Err(Problem { code, message }) if self.total > 1 && self.concerns_only_one_file(&code).await => {
-                self.failures.push(code.clone());
+            Err(Problem { code, message }) if self.total > 1 && self.concerns_only_one_file(code).await => {
+                self.failures.push(code);
                 let message =
                     if message.starts_with(&file.name) { message } else { format!("{}: {message}", file.name) };
                 return Ok(vec![SaveNews::Failed(Problem { code, message })]);
@@ -277,15 +277,15 @@ impl Batch {
         }
     }
 
-    async fn concerns_only_one_file(&self, code: &str) -> bool {
+    async fn concerns_only_one_file(&self, code: Code) -> bool {
         // If the target can still be written to, its volume has refused only this name or this size.
-        SINGLE_FILE_CODES.contains(&code) || (code == "unwritable" && self.target.check().await.is_ok())
+        SINGLE_FILE_CODES.contains(&code) || (code == Code::Unwritable && self.target.check().await.is_ok())
     }
 
     /// Fails with the code of the first failure, if there was one.
     pub fn finish(&self) -> Result<(), Problem> {
         let message = format!("{} of {} files could not be saved", self.failures.len(), self.total);
-        match self.failures.first().cloned() {
+        match self.failures.first().copied() {
             Some(code) => Err(Problem { code, message }),
             None => Ok(()),
         }
@@ -295,7 +295,7 @@ impl Batch {
 fn sender_gone(file: &SharedFile) -> Problem {
     let why = "nobody who has it is online, and its sender is not in the team with you; ask the sender for it, or try \
                again when a colleague who has downloaded it is online";
-    Problem::new("no-holder", format!("{} is not saved: {why}", file.name))
+    Problem::new(Code::NoHolder, format!("{} is not saved: {why}", file.name))
 }
 
 /// Returns where a folder has this file from an earlier run. Fails if the file can get no name there. Blocks.

@@ -6,6 +6,7 @@ use std::path::{MAIN_SEPARATOR, Path, PathBuf};
 use super::paths;
 use super::pattern::Pattern;
 use crate::rpc::Problem;
+use distchat_node::Code;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Exclusion {
@@ -32,7 +33,7 @@ impl Exclusion {
         let text = with_slashes(typed.as_ref());
         let text = text.trim_start_matches("./").trim_end_matches('/');
         if text.is_empty() {
-            return Err(Problem::new("usage", "--exclude needs a name or a pattern"));
+            return Err(Problem::new(Code::Usage, "--exclude needs a name or a pattern"));
         }
         let (folder, rest) = split_at_existing_folder(&paths::expand(text));
         // The folder exists, so a `*` or `[` in its path is meant literally.

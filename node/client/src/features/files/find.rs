@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::{PathBuf, is_separator};
 
 use distchat_crdt::file::safe_name;
-use distchat_node::{AuthorId, FileStatus, RoomName, SharedFile};
+use distchat_node::{AuthorId, Code, FileStatus, RoomName, SharedFile};
 use unicode_normalization::UnicodeNormalization;
 
 use super::paths;
@@ -68,7 +68,7 @@ pub async fn among<T: Send + 'static>(
     };
     let search = move || find(&Listing { room: name, own_author, files: files.into_iter().map(with_forms).collect() });
     let mut problem = match super::blocking(search).await {
-        Err(problem) if problem.code == "no-such-file" => problem,
+        Err(problem) if problem.code == Code::NoSuchFile => problem,
         found => return found,
     };
     if let Some(notice) = missing_days(room).await? {
@@ -93,7 +93,7 @@ impl Listing {
             let files = prefer_current_room(self.all().collect());
             let newest_by_others = files.iter().find(|status| status.file.author != self.own_author);
             let newest = newest_by_others.or(files.first()).copied();
-            let newest = newest.ok_or_else(|| Problem::new("no-such-file", format!("{} has no files", self.room)))?;
+            let newest = newest.ok_or_else(|| Problem::new(Code::NoSuchFile, format!("{} has no files", self.room)))?;
             wanted.files = if all { files.into_iter().cloned().collect() } else { vec![newest.clone()] };
         }
         for word in words {
@@ -155,7 +155,7 @@ impl Listing {
             rest = after.trim_start();
         }
         if all && !words.is_empty() {
-            return Err(Problem::new("usage", "give either names or --all"));
+            return Err(Problem::new(Code::Usage, "give either names or --all"));
         }
         Ok(GetArguments { wanted: self.wanted(&words, all)?, ..typed })
     }
@@ -178,7 +178,7 @@ impl Listing {
         if older.iter().any(|other| other.file.author != newest.file.author && other.file.root != newest.file.root) {
             let ids: Vec<String> = found.iter().take(SUGGESTED_IDS).map(|status| status.file.key.id.short()).collect();
             let why = format!("several people have shared a file {word}: give one of the ids {}", ids.join(", "));
-            return Err(Problem::new("ambiguous-file", why));
+            return Err(Problem::new(Code::AmbiguousFile, why));
         }
         Ok(Some(newest))
     }
@@ -229,7 +229,7 @@ impl Listing {
                 crate::base::enumeration::join_first(names.into_iter().collect(), SUGGESTED_NAMES)
             )
         };
-        Problem::new("no-such-file", format!("{} has no file {word}{suggestion}; `files` lists them", self.room))
+        Problem::new(Code::NoSuchFile, format!("{} has no file {word}{suggestion}; `files` lists them", self.room))
     }
 }
 

@@ -5,8 +5,8 @@ use std::io::{self, Cursor, ErrorKind, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
 use bao_tree::blake3::Hasher;
-use distchat_node::SharedFile;
 use distchat_node::durable;
+use distchat_node::{Code, SharedFile};
 use futures::TryFutureExt;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
@@ -261,15 +261,18 @@ fn write_problem(error: io::Error, name: &str, to: &SaveTarget, mode: Mode) -> P
     }
     if error.kind() == ErrorKind::InvalidData {
         let why = format!("{name} is not unpacked: {error}; without --extract it is saved as it is");
-        return Problem::new("unreadable", why);
+        return Problem::new(Code::Unreadable, why);
     }
-    Problem::new("unwritable", format!("{name} cannot be unpacked into {}: {error}", to.path().display()))
+    Problem::new(Code::Unwritable, format!("{name} cannot be unpacked into {}: {error}", to.path().display()))
 }
 
 pub(super) fn name_taken(name: &str, folder: &Path) -> Problem {
     let taken = folder.join(name);
     let hint = "move that away, or save under another name";
-    Problem::new("file-exists", format!("{name} is not saved, since its name is taken by {}: {hint}", taken.display()))
+    Problem::new(
+        Code::FileExists,
+        format!("{name} is not saved, since its name is taken by {}: {hint}", taken.display()),
+    )
 }
 
 /// Runs `work` on a thread that may block, and names the target in its error.
@@ -284,9 +287,9 @@ async fn in_target<T: Send + 'static>(
 fn unwritable(path: &Path) -> impl FnOnce(io::Error) -> Problem + '_ {
     move |error| match error.kind() {
         ErrorKind::AlreadyExists => {
-            Problem::new("file-exists", format!("{} exists, and is not replaced", path.display()))
+            Problem::new(Code::FileExists, format!("{} exists, and is not replaced", path.display()))
         }
-        ErrorKind::BrokenPipe => Problem::new("unread", "the reader has closed the pipe"),
-        _ => Problem::new("unwritable", format!("the file cannot be saved to {}: {error}", path.display())),
+        ErrorKind::BrokenPipe => Problem::new(Code::Unread, "the reader has closed the pipe"),
+        _ => Problem::new(Code::Unwritable, format!("the file cannot be saved to {}: {error}", path.display())),
     }
 }

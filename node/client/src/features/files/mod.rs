@@ -28,11 +28,11 @@ use std::collections::BTreeMap;
 use std::fs::{self, DirEntry};
 use std::path::Path;
 
-use distchat_node::{FileState, Key, RelayState, SharedFile};
+use distchat_node::{Code, FileState, Key, RelayState, SharedFile};
 
 use self::plan::SharePlan;
 use self::report::FileReport;
-use crate::rpc::{Problem, Room};
+use crate::rpc::{OrLog, Problem, Room};
 
 /// How many members are looked at for the names of senders.
 const MEMBERS: usize = 1_000;
@@ -92,8 +92,7 @@ pub async fn no_holder_report(room: &Room, file: &SharedFile) -> FileReport {
         Some(member) => member.nick,
         None => "its sender".to_owned(),
     };
-    // The node of an older release knows no relays.
-    let relays = room.client().relays().await.unwrap_or_default();
+    let relays = room.client().relays().await.or_log();
     let has_relay = relays.iter().any(|relay| relay.room == *room.name() && relay.state == RelayState::Connected);
     FileReport::NoHolder { room: room.name().clone(), file: file.clone(), sender, has_relay }
 }
@@ -107,5 +106,5 @@ pub(crate) fn readable_entries(folder: &Path) -> impl Iterator<Item = DirEntry> 
 pub async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, Problem> + Send + 'static,
 ) -> Result<T, Problem> {
-    tokio::task::spawn_blocking(work).await.map_err(|error| Problem::new("crashed", error.to_string()))?
+    tokio::task::spawn_blocking(work).await.map_err(|error| Problem::new(Code::Crashed, error.to_string()))?
 }

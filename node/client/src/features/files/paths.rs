@@ -9,6 +9,7 @@ use super::readable_entries;
 use super::selection::{self, ShareFilter};
 use super::source::PositionRule;
 use crate::rpc::Problem;
+use distchat_node::Code;
 
 /// How many names are offered for a completion.
 const MAX_COMPLETIONS: usize = 200;
@@ -48,7 +49,7 @@ pub(super) fn split(text: &str) -> Result<ShareArguments, Problem> {
     let mut arguments = ShareArguments::default();
     let text = read_options(text, &mut arguments.filter)?;
     if text.is_empty() {
-        return Err(Problem::new("usage", "/share needs a path"));
+        return Err(Problem::new(Code::Usage, "/share needs a path"));
     }
 
     let (first, rest) = first_path(text);
@@ -58,7 +59,7 @@ pub(super) fn split(text: &str) -> Result<ShareArguments, Problem> {
             "there is no file {text}, so nothing was shared; to share the folder {} with a caption, put it in quotes",
             first.display()
         );
-        return Err(Problem::new("unreadable", why));
+        return Err(Problem::new(Code::Unreadable, why));
     }
     arguments.paths = selection::expand(first.clone())?;
     // Anything but a pattern expands to itself.
@@ -128,7 +129,7 @@ impl ShareArguments {
 fn refuse_stray_option(caption: &str) -> Result<(), Problem> {
     let Some(option) = stray_option(caption) else { return Ok(()) };
     let hint = "options stand before the caption, and -- before a caption that has an option";
-    Err(Problem::new("usage", format!("{option} is not understood here, so nothing was shared: {hint}")))
+    Err(Problem::new(Code::Usage, format!("{option} is not understood here, so nothing was shared: {hint}")))
 }
 
 /// Reads the path with which a text begins, and returns the rest. Prefers a path that exists, then a pattern that

@@ -1,6 +1,6 @@
 //! Gets the verified content of a file from the node, piece by piece.
 //!
-//! Pieces are read from the node's copy on disk. If that fails, or the node is of an earlier release or has no disk, the node
+//! Pieces are read from the node's copy on disk. If that fails, or the node has no disk, the node
 //! passes them on itself. That takes several times as long, but makes the node repair a damaged copy.
 
 use std::collections::BTreeSet;
@@ -180,7 +180,7 @@ impl<'a, P: FnMut(TransferProgress) -> Result<(), Problem>> Pieces<'a, P> {
         };
         match state {
             FileState::Held => {}
-            FileState::Failed { code, message } => return Err(Problem { code: code.into(), message }),
+            FileState::Failed { code, message } => return Err(Problem { code, message }),
             // Another process may have taken over the profile, and not know of this fetch.
             FileState::Remote => self.begin_fetch().await?,
             FileState::Waiting { .. } if Instant::now() > self.patient_until => {
@@ -267,7 +267,7 @@ impl<'a, P: FnMut(TransferProgress) -> Result<(), Problem>> Pieces<'a, P> {
                 return Ok(bytes);
             }
             match self.room.read_file(self.file.key, offset).await {
-                Err(problem) if [FileError::Damaged.code(), FileError::NotHeld.code()].contains(&&*problem.code) => {
+                Err(problem) if [FileError::Damaged.code(), FileError::NotHeld.code()].contains(&problem.code) => {
                     self.patient_until = Instant::now() + NO_HOLDER_TIMEOUT;
                     self.fetch(PieceOrder::Ascending).await?;
                     self.open_copy().await;

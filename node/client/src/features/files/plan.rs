@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use distchat_node::{ByteSize, Key};
+use distchat_node::{ByteSize, Code, Key};
 
 use super::paths::{self, ShareArguments};
 use super::selection::ShareFilter;
@@ -44,7 +44,7 @@ impl SharePlan {
                 let why = format!(
                     "nothing was shared, since this may be a file or a caption: {more}; put -- after the last file to share"
                 );
-                return Err(Problem::new("held-back", why));
+                return Err(Problem::new(Code::HeldBack, why));
             }
             None => {}
         }

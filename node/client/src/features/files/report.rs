@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use distchat_node::{AuthorId, ByteSize, FileState, FileStatus, Line, RoomName, SharedFile};
+use distchat_node::{AuthorId, ByteSize, Code, FileState, FileStatus, Line, RoomName, SharedFile};
 use serde_json::{Value, json};
 
 use super::deposit::words;
@@ -124,7 +124,7 @@ fn row(FileStatus { file, state, .. }: &FileStatus, nick: Option<&String>, clock
         FileState::Fetching { done, .. } => format!("{} %", percent(*done, file.size)),
         FileState::Queued => "queued".to_owned(),
         FileState::Waiting { .. } => "waiting".to_owned(),
-        FileState::Failed { code, .. } if code != "cancelled" => "failed".to_owned(),
+        FileState::Failed { code, .. } if *code != Code::Cancelled => "failed".to_owned(),
         _ => "-".to_owned(),
     };
     let id = file.key.id.short();

@@ -14,6 +14,7 @@ use std::path::Path;
 use super::readable_entries;
 use super::source::unreadable;
 use crate::rpc::Problem;
+use distchat_node::Code;
 
 /// A key is 64 digits, and perhaps the end of a line.
 const KEY_SIZES: std::ops::RangeInclusive<u64> = 64..=66;
@@ -37,7 +38,7 @@ pub fn check_upload(profile: Option<&Path>, name: &str, size: u64) -> Result<(),
         |file: fs::DirEntry| file.file_name() == name && file.metadata().is_ok_and(|file| file.len() == size);
     if (name == "key" && KEY_SIZES.contains(&size)) || files.any(is_same_file) {
         return Err(Problem::new(
-            "in-profile",
+            Code::InProfile,
             format!("{name} is a file of a profile, with its key and its private rooms"),
         ));
     }
@@ -57,7 +58,7 @@ pub fn check_no_profile(folder: &Path) -> Result<(), Problem> {
          folder without it",
         folder.display()
     );
-    Err(Problem::new("in-profile", why))
+    Err(Problem::new(Code::InProfile, why))
 }
 
 /// Reads enough for [`check_start`].
@@ -73,7 +74,7 @@ pub fn check_start(name: impl std::fmt::Display, start: &[u8]) -> Result<(), Pro
         return Ok(());
     }
     let why = format!("{name} is a backup of a profile, with its key and its private rooms, so nothing was shared");
-    Err(Problem::new("in-profile", why))
+    Err(Problem::new(Code::InProfile, why))
 }
 
 /// Whether a path leads to a backup. This opens the file, so the caller must have checked that it is in no profile.
@@ -97,7 +98,10 @@ pub fn check_replaceable(path: &Path) -> Result<(), Problem> {
     } else {
         return Ok(());
     };
-    Err(Problem::new("in-profile", format!("{} is {what}, and is not replaced: choose another name", path.display())))
+    Err(Problem::new(
+        Code::InProfile,
+        format!("{} is {what}, and is not replaced: choose another name", path.display()),
+    ))
 }
 
 /// Refuses a file that is a backup. This opens the file, so the caller must have checked that it is in no profile.

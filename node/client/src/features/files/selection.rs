@@ -11,6 +11,7 @@ use super::secrets;
 use super::source::{PositionRule, ShareSource, unreadable};
 use crate::base::enumeration::join_first;
 use crate::rpc::Problem;
+use distchat_node::Code;
 
 /// How many files are named in a notice.
 const MAX_NAMED: usize = 8;
@@ -90,7 +91,7 @@ impl ShareFilter {
         }
         if sources.is_empty() {
             return Err(Problem::new(
-                "unreadable",
+                Code::Unreadable,
                 "nothing was shared: all of these files are excluded or unreadable",
             ));
         }
@@ -98,11 +99,11 @@ impl ShareFilter {
             let files = join_first(notes.unreadable, MAX_NAMED);
             let why =
                 format!("nothing was shared, since this cannot be read: {files}; --skip-unreadable shares the rest");
-            return Err(Problem::new("unreadable", why));
+            return Err(Problem::new(Code::Unreadable, why));
         }
         let has_only_empty_folders = sources.iter().all(|source| source.is_folder && source.files.is_empty());
         if has_only_empty_folders && !notes.hidden.is_empty() {
-            return Err(Problem::new("usage", format!("no file is left to share: {}", notes.notices().join("; "))));
+            return Err(Problem::new(Code::Usage, format!("no file is left to share: {}", notes.notices().join("; "))));
         }
         Ok((sources, notes))
     }
@@ -113,7 +114,10 @@ impl ShareFilter {
             return Ok(());
         };
         let hint = "give one name, path or pattern with each --exclude, or leave it out";
-        Err(Problem::new("usage", format!("--exclude {} matches nothing, so nothing was shared: {hint}", unused.typed)))
+        Err(Problem::new(
+            Code::Usage,
+            format!("--exclude {} matches nothing, so nothing was shared: {hint}", unused.typed),
+        ))
     }
 
     /// Visits the files, folders and links below a folder, by name. Sockets, pipes and devices have no content to share.
@@ -237,5 +241,5 @@ pub fn expand(path: PathBuf) -> Result<Vec<PathBuf>, Problem> {
 }
 
 pub(super) fn no_match(pattern: &Path) -> Problem {
-    Problem::new("unreadable", format!("no file matches {}, so nothing was shared", pattern.display()))
+    Problem::new(Code::Unreadable, format!("no file matches {}, so nothing was shared", pattern.display()))
 }

@@ -10,6 +10,7 @@ use super::selection::{Notes, ShareFilter, WalkItem};
 use crate::base::enumeration::join_first;
 use crate::features::files::photo::{self, PositionFilter, unchecked_warning};
 use crate::rpc::Problem;
+use distchat_node::Code;
 
 /// How many bytes of a file are filtered at once.
 const FILTER_PART_LENGTH: usize = 256 << 10;
@@ -75,7 +76,7 @@ pub fn position_doubt(sources: &[ShareSource]) -> Result<Option<String>, Problem
 
 /// Returns the refusal for a doubt about a position, where nobody can be asked.
 pub(super) fn position_refusal(doubt: &str) -> Problem {
-    Problem::new("held-back", format!("{doubt}, so it was not shared: --yes shares it anyway"))
+    Problem::new(Code::HeldBack, format!("{doubt}, so it was not shared: --yes shares it anyway"))
 }
 
 /// Names the files that have lost their position, if there are any.
@@ -98,7 +99,7 @@ impl ShareSource {
         let metadata = fs::metadata(&path).map_err(unreadable(&path))?;
         #[cfg(unix)]
         if std::os::unix::fs::FileTypeExt::is_char_device(&metadata.file_type()) {
-            return Err(Problem::new("unreadable", format!("{} is a device, which may never end", path.display())));
+            return Err(Problem::new(Code::Unreadable, format!("{} is a device, which may never end", path.display())));
         }
         // `.` has no name of its own.
         let named =
@@ -254,9 +255,9 @@ fn check_unchanged(path: &Path, before: &Metadata) -> Result<(), Problem> {
     }
     let why =
         format!("{} changed while it was read, so nothing was shared: try again, or share a copy", path.display());
-    Err(Problem::new("source-changed", why))
+    Err(Problem::new(Code::SourceChanged, why))
 }
 
 pub(super) fn unreadable(path: &Path) -> impl FnOnce(io::Error) -> Problem + '_ {
-    move |error| Problem::new("unreadable", format!("{} cannot be read: {error}", path.display()))
+    move |error| Problem::new(Code::Unreadable, format!("{} cannot be read: {error}", path.display()))
 }

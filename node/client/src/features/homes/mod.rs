@@ -6,7 +6,7 @@
 pub mod new_room;
 pub mod report;
 
-use distchat_node::{AuthorId, HeldPeer, HomeError, Homes, RoomName};
+use distchat_node::{AuthorId, Code, HeldPeer, HomeError, Homes, RoomName};
 
 use self::report::HomeReport;
 use crate::base::hints::Hints;
@@ -98,6 +98,6 @@ async fn find(node: &Client, held: &[HeldPeer], who: &str) -> Result<AuthorId, P
     let found = people::resolve(node, Scope::Held(held), who).await?;
     found.ok_or_else(|| {
         let advice = "give a key from the list of `here`, or the whole one that `distchat id` prints there";
-        Problem::new("unknown-person", format!("nobody of that name or key is waiting for your approval: {advice}"))
+        Problem::new(Code::UnknownPerson, format!("nobody of that name or key is waiting for your approval: {advice}"))
     })
 }

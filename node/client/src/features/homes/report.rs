@@ -5,7 +5,6 @@ use serde_json::{Value, json};
 
 use crate::base::escape::visible;
 use crate::base::hints::Hints;
-use crate::base::wording::Wording;
 use crate::features::private::report::person;
 
 const FOR_THIS_STAY: &str =
@@ -23,14 +22,14 @@ pub enum HomeReport {
 
 impl HomeReport {
     /// Returns rows of data, and a notice. The rows are escaped; the caller must escape the notice.
-    pub fn text(&self, hints: Hints, wording: Wording) -> (Vec<String>, Option<String>) {
+    pub fn text(&self, hints: Hints) -> (Vec<String>, Option<String>) {
         let notice = match self {
             Self::Held(peer) => format!("{}; {}", held(peer), remedy(peer, hints)),
             Self::List { homes: Homes { room, homes, here, .. }, held, guard } => {
                 let mark = |home: &NetworkId| if here.iter().any(|here| here.matches(home)) { ", here" } else { "" };
                 let homes_rows = (1..).zip(homes).map(|(number, home)| format!("{number}  {home}{}", mark(home)));
-                let waiting = wording.pick("waiting for your approval", "held back");
-                let rows = homes_rows.chain(held.iter().map(|peer| format!("{waiting}: {}", who(peer))));
+                let rows =
+                    homes_rows.chain(held.iter().map(|peer| format!("waiting for your approval: {}", who(peer))));
                 let notice = match guard {
                     HomeGuard::On if homes.is_empty() => Some(format!("{room} has no trusted network")),
                     HomeGuard::On => None,

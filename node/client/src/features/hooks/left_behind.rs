@@ -6,11 +6,11 @@ use distchat_node::{AuthorId, Move, RoomName};
 
 use crate::features::team::departures::{self, Consequence};
 use crate::features::team::report::name;
-use crate::rpc::Client;
+use crate::rpc::{Client, OrLog};
 
-/// Returns the names of the webhooks in a room. A node of an older release has none.
+/// Returns the names of the webhooks in a room.
 pub(crate) async fn names_in(node: &Client, room: &RoomName) -> Vec<String> {
-    let hooks = node.hooks().await.unwrap_or_default();
+    let hooks = node.hooks().await.or_log();
     hooks.into_iter().filter(|hook| hook.room == *room).map(|hook| hook.name).collect()
 }
 
@@ -18,7 +18,7 @@ pub(crate) async fn names_in(node: &Client, room: &RoomName) -> Vec<String> {
 pub async fn warnings(node: &Client, only: Option<&RoomName>) -> Vec<String> {
     let mut moves = node.moves().await.unwrap_or_default();
     moves.retain(|moved| moved.room.team().is_some());
-    let hooks = node.hooks().await.unwrap_or_default();
+    let hooks = node.hooks().await.or_log();
     let mut rooms: BTreeSet<&RoomName> = hooks.iter().map(|hook| &hook.room).collect();
     rooms.retain(|room| only.is_none_or(|only| *room == only));
     let mut warnings = Vec::new();

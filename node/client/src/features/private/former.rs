@@ -7,9 +7,6 @@ use crate::rpc::Client;
 use crate::rpc::namesakes::departure;
 
 pub async fn list(node: &Client) -> Vec<Acquaintance> {
-    if !node.capabilities().teams {
-        return Vec::new();
-    }
     node.former_colleagues(None).await.unwrap_or_else(|problem| {
         tracing::debug!(%problem, "it is not known who has left the user's teams");
         Vec::new()

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use distchat_node::{Contact, Invitation, Move, Person, PrivateError, RoomName, Secret, Standing};
+use distchat_node::{Code, Contact, Invitation, Move, Person, PrivateError, RoomName, Secret, Standing};
 
 use super::report::{self, PrivateReport};
-use super::{MIN_KEY_DIGITS, allow, is_key, requests};
+use super::{MIN_KEY_DIGITS, allow, requests};
 use crate::base::room_kind::RoomKind;
 use crate::rpc::{Client, Problem};
 
@@ -47,7 +47,7 @@ async fn accept(
         }
         (None, []) => Err(nothing_to_accept(node, which).await),
         _ => Err(Problem::new(
-            "usage",
+            Code::Usage,
             "several people are waiting: `contacts` lists them, and `accept WHO` chooses one",
         )),
     }
@@ -68,7 +68,7 @@ async fn accept_request(node: &Client, request: &Contact) -> Result<PrivateRepor
 }
 
 async fn nothing_to_accept(node: &Client, which: Option<&Secret<String>>) -> Problem {
-    let problem = |why: &str| Problem::new("no-invitation", why);
+    let problem = |why: &str| Problem::new(Code::NoInvitation, why);
     let Some(which) = which else {
         return problem("you have no invitation or request; if you were given an invitation, paste it after `accept`");
     };
@@ -99,11 +99,8 @@ pub(crate) async fn accept_several(
     which: Option<&Secret<String>>,
 ) -> Result<Accepted, Problem> {
     let word = which.map_or("", |which| which.expose().trim());
-    // If this accepts nothing, or the node is too old for it, `accept` below tries the other meanings of `which`.
-    let joined = match accept_undisputed(node, |invitation| word == super::ALL || replaces(invitation, word)).await {
-        Err(problem) if problem.code == "node-too-old" && word != super::ALL => Vec::new(),
-        joined => joined?,
-    };
+    // If this accepts nothing, `accept` below tries the other meanings of `which`.
+    let joined = accept_undisputed(node, |invitation| word == super::ALL || replaces(invitation, word)).await?;
     match (&joined[..], word) {
         ([], super::ALL) => {
             let why = if node.invitations().await?.is_empty() {
@@ -112,7 +109,7 @@ pub(crate) async fn accept_several(
                 "no invitation can be accepted unseen: that needs a known sender, and no competing invitation; \
                  `contacts` lists all"
             };
-            Err(Problem::new("no-invitation", why))
+            Err(Problem::new(Code::NoInvitation, why))
         }
         ([], _) => accept(node, current, which).await,
         _ => Ok(Accepted::plainly(joined.into_iter().map(PrivateReport::Joined).collect())),
@@ -203,7 +200,6 @@ fn is_disputed(invitation: &Invitation, moves: &[Move]) -> bool {
         return true;
     }
     match of_same_room().find(is_this_move) {
-        // A node of an older release marks a rival only here.
         Some(moved) => moved.is_rival || is_left_out_by_another(&moved.by),
         // A move names only the first invitation to its room. So a later one may lead to the room of any move.
         None => of_same_room().any(|moved| is_left_out_by_another(&moved.by)),
@@ -222,16 +218,16 @@ pub(crate) async fn decline(
 ) -> Result<PrivateReport, Problem> {
     let (invitations, _) = select(node, current, which).await?;
     let Some(newest) = invitations.last() else {
-        return Err(Problem::new("no-invitation", "there is no such invitation; `block WHO` refuses a request"));
+        return Err(Problem::new(Code::NoInvitation, "there is no such invitation; `block WHO` refuses a request"));
     };
     if invitations.iter().any(|other| (&other.via, &other.label) != (&newest.via, &newest.label)) {
         let why = "you have several invitations: `contacts` lists them, and `decline WHO LABEL` chooses one";
-        return Err(Problem::new("usage", why));
+        return Err(Problem::new(Code::Usage, why));
     }
     for invitation in &invitations {
         match node.decline_invitation(invitation.key).await {
             // It repeated an earlier invitation, and was declined with that one.
-            Err(problem) if problem.code == "no-invitation" => {}
+            Err(problem) if problem.code == Code::NoInvitation => {}
             declined => declined?,
         }
     }
@@ -319,35 +315,8 @@ async fn sender(node: &Client, who: &str) -> Result<RoomName, Problem> {
     let unknown = |problem: Problem| {
         let why = "you have no invitation from this person or with this label: `contacts` lists yours. If you pasted \
                    one, it has a typo: an invitation looks like `team~` and 32 letters and digits";
-        if problem.code == "ambiguous-person" { problem } else { Problem::new(PrivateError::Invitation.code(), why) }
+        if problem.code == Code::AmbiguousPerson { problem } else { Problem::new(PrivateError::Invitation.code(), why) }
     };
-    match node.find_contact(who.to_owned()).await {
-        Err(problem) if problem.code == "node-too-old" => sender_on_older_node(node, who).await.map_err(unknown),
-        found => found.map(|contact| contact.room).map_err(unknown),
-    }
-}
-
-/// Finds the sender in the lists of a node of an older release, which would make a contact of anybody whom it looked up.
-async fn sender_on_older_node(node: &Client, who: &str) -> Result<RoomName, Problem> {
-    let name = who.trim_start_matches('@').trim_start_matches("dm/").replace(' ', "-").to_lowercase();
-    let mut contacts = node.contacts().await?;
-    let invitations = node.invitations().await?;
-    if let Some(contact) = contacts.iter().find(|contact| contact.room.label() == name) {
-        return Ok(contact.room.clone());
-    }
-    let has_nick = |invitation: &&Invitation| {
-        invitation.from.nick.as_ref().is_some_and(|nick| nick.replace(' ', "-").to_lowercase() == name)
-    };
-    let called: Vec<_> = invitations.iter().filter(has_nick).map(|invitation| invitation.from.author).collect();
-    contacts.retain(|contact| {
-        called.contains(&contact.author) || (is_key(&name) && contact.author.to_string().starts_with(&name))
-    });
-    match &contacts[..] {
-        [] => Err(PrivateError::Invitation.into()),
-        [contact] => Ok(contact.room.clone()),
-        _ => {
-            let authors = contacts.iter().map(|contact| contact.author).collect();
-            Err(PrivateError::Ambiguous { who: name, authors }.into())
-        }
-    }
+    let contact = node.find_contact(who.to_owned()).await.map_err(unknown)?;
+    Ok(contact.room)
 }

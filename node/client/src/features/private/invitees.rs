@@ -1,6 +1,6 @@
 //! Whom an invitation is meant for. It cannot be taken back, so a text with two meanings invites nobody.
 
-use distchat_node::{AuthorId, Person, PrivateError, RoomName};
+use distchat_node::{AuthorId, Code, Person, PrivateError, RoomName};
 
 use super::report::{PrivateReport, person};
 use super::{addressee, is_key, people, secret};
@@ -27,7 +27,7 @@ pub(crate) struct Invitee {
     pub(crate) author: AuthorId,
 }
 
-/// Finds each person once, or fails if one of the names is wrong. This adds no contact, except on an older node.
+/// Finds each person once, or fails if one of the names is wrong. This adds no contact.
 pub(crate) async fn resolve(node: &Client, invitees: Invitees) -> Result<Vec<Invitee>, Problem> {
     let names = match invitees {
         Invitees::Listed(names) => names,
@@ -41,14 +41,7 @@ pub(crate) async fn resolve(node: &Client, invitees: Invitees) -> Result<Vec<Inv
             }
         },
     };
-    let mut people = find_all(node, &names).await;
-    // An older node can look up a person only by making a contact of them, so it gets a single name at most.
-    if let (Err(problem), [name]) = (&people, &names[..])
-        && problem.code == "node-too-old"
-    {
-        people = Ok(vec![node.contact(name.clone()).await?.author]);
-    }
-    let authors = people.map_err(refusal)?;
+    let authors = find_all(node, &names).await.map_err(refusal)?;
     let mut found: Vec<Invitee> = Vec::new();
     for (name, author) in names.into_iter().zip(authors) {
         let is_repeated = found.iter().any(|invitee| invitee.author == author);
@@ -99,13 +92,10 @@ async fn interpret(node: &Client, text: &str) -> Result<Interpretation, Problem>
         found.push(people::recipient(node, part).await);
     }
     let has_unknown_part =
-        found.iter().any(|person| person.as_ref().is_err_and(|problem| problem.code == "unknown-person"));
+        found.iter().any(|person| person.as_ref().is_err_and(|problem| problem.code == Code::UnknownPerson));
     let is_marked = |part: &String| part.starts_with('@') || is_key(part);
     match people::recipient(node, text).await {
-        // A node of an older release takes only one name.
-        Err(problem) if problem.code == "node-too-old" && !text.contains(',') => Ok(whole),
-        Err(problem) if problem.code == "node-too-old" => Err(refusal(problem)),
-        Err(problem) if problem.code == "unknown-person" => {
+        Err(problem) if problem.code == Code::UnknownPerson => {
             let are_set_apart = text.contains(',') || parts[1..].iter().all(is_marked);
             if are_set_apart {
                 return Ok(Interpretation::Certain(parts));
@@ -125,7 +115,7 @@ async fn interpret(node: &Client, text: &str) -> Result<Interpretation, Problem>
                 person(&one),
                 parts.join(" and ")
             );
-            Err(refusal(Problem::new("ambiguous-person", why)))
+            Err(refusal(Problem::new(Code::AmbiguousPerson, why)))
         }
     }
 }

@@ -17,7 +17,7 @@ pub mod secret;
 mod team_digits;
 pub mod via;
 
-use distchat_node::{AuthorId, Contact, Invitation, Lifetime, Move, RoomName, Secret, Standing, Trust};
+use distchat_node::{AuthorId, Code, Contact, Invitation, Lifetime, Move, RoomName, Secret, Standing, Trust};
 
 use self::invitees::{Invitee, Invitees};
 use self::moving::Moving;
@@ -29,7 +29,7 @@ use crate::base::hints::Hints;
 use crate::base::room_kind::RoomKind;
 use crate::features::catch_up::{self, FirstPeerTimeout};
 pub use crate::rpc::MEMBERS;
-use crate::rpc::{Client, Problem};
+use crate::rpc::{Client, OrLog, Problem};
 
 /// What selects all invitations.
 pub const ALL: &str = "--all";
@@ -85,11 +85,7 @@ pub(crate) async fn invite(
         invitees::invite(node, room, who).await?
     } else {
         node.visit_room(room).await?;
-        // `full_name` is only the fallback: it lacks the relay, and fails while the alias passes to a successor.
-        let text = match node.invitation(room.clone()).await {
-            Err(problem) if problem.code == "node-too-old" => node.full_name(room).await?.as_str().to_owned().into(),
-            text => text?,
-        };
+        let text = node.invitation(room.clone()).await?;
         let lifetime = secret::find(text.expose()).and_then(|found| found.room?.lifetime());
         vec![PrivateReport::Invitation { room: room.clone(), text, lifetime }]
     };
@@ -120,7 +116,7 @@ pub(crate) async fn rebind(node: &Client, name: String, key: String) -> Result<P
     // A name such as `ana-KEY` belongs to its key. The user probably wants `ana` to stand for that key.
     if let Some(named) = former_holder.filter(|contact| !report::has_plain_name(contact)) {
         let command = format!("rebind {} {}", report::nick(named), named.author.short());
-        return Err(Problem::new("usage", format!("the plain name comes first, and then the key: `{command}`")));
+        return Err(Problem::new(Code::Usage, format!("the plain name comes first, and then the key: `{command}`")));
     }
     let new_key = find_by_key(node, key).await?;
     let contact = node.rebind(name, new_key).await?;
@@ -142,7 +138,7 @@ async fn find_by_key(node: &Client, typed: String) -> Result<AuthorId, Problem> 
             return Ok(author);
         }
     }
-    Err(Problem::new("usage", "this needs a key, not a name: give at least the first 8 digits of the new key"))
+    Err(Problem::new(Code::Usage, "this needs a key, not a name: give at least the first 8 digits of the new key"))
 }
 
 /// Whether a text has enough digits to stand for a key.
@@ -181,14 +177,10 @@ pub(crate) async fn after_joining(node: &Client, reports: &[PrivateReport], hint
 /// Reminds the user of their newest invitation. If that is to a successor, this describes all offered moves of its
 /// room, because they say who was removed, and may compete.
 async fn reminders(node: &Client, hints: Hints) -> Vec<String> {
-    let mut waiting = node.invitations().await.unwrap_or_default();
+    let mut waiting = node.invitations().await.or_log();
     waiting.retain(needs_reminder);
-    let mut moves = Vec::new();
-    // A node of an older release lists no moves.
-    if let Ok(open) = node.moves().await {
-        waiting.retain(|invitation| is_on_offer(invitation, &open));
-        moves = open;
-    }
+    let mut moves = node.moves().await.or_log();
+    waiting.retain(|invitation| is_on_offer(invitation, &moves));
     let Some(newest) = waiting.pop() else { return Vec::new() };
 
     moves.retain(|moved| newest.replaces.as_ref() == Some(&moved.room));
@@ -231,10 +223,10 @@ pub(crate) async fn catch_up(node: &Client, room: &RoomName, timeout: FirstPeerT
     Some(format!("{why}: whoever has joined lately may be missing here, and then needs an `invite`"))
 }
 
-/// Returns the contacts whose key is retired, with the keys that each offers. A node of an older release knows of none.
+/// Returns the contacts whose key is retired, with the keys that each offers.
 pub async fn retired(node: &Client) -> Vec<(Contact, Vec<AuthorId>)> {
-    let retirements = node.retirements().await.unwrap_or_default();
-    let contacts = if retirements.is_empty() { Vec::new() } else { node.contacts().await.unwrap_or_default() };
+    let retirements = node.retirements().await.or_log();
+    let contacts = if retirements.is_empty() { Vec::new() } else { node.contacts().await.or_log() };
     let mut retired = Vec::new();
     for contact in contacts {
         if let Some(retirement) = retirements.iter().find(|retirement| retirement.author == contact.author) {
@@ -297,8 +289,7 @@ pub async fn waiting_requests(node: &Client) -> Result<Vec<Contact>, Problem> {
         return Ok(requests);
     }
     let former_colleagues = former::list(node).await;
-    // An older node knows no retirements.
-    let retirements = node.retirements().await.unwrap_or_default();
+    let retirements = node.retirements().await?;
     let mut waiting = Vec::new();
     for request in requests {
         let is_former = former_colleagues.iter().any(|known| known.person.author == request.author);
@@ -316,11 +307,11 @@ async fn has_no_lines(node: &Client, room: &RoomName) -> bool {
     counts.is_ok_and(|counts| counts.iter().all(|count| count.lines == 0))
 }
 
-/// Returns the requests, moves, proposals and recent invitations that wait for the user. A node of release 0.4 has none.
+/// Returns the requests, moves, proposals and recent invitations that wait for the user.
 pub async fn waiting(node: &Client) -> Vec<PrivateReport> {
-    let requests = waiting_requests(node).await.unwrap_or_default().into_iter().map(PrivateReport::Request);
-    let invitations = node.invitations().await.unwrap_or_default().into_iter().filter(needs_reminder);
-    let moves = node.moves().await.unwrap_or_default().into_iter().map(|moved| PrivateReport::MovedOn(moved.into()));
+    let requests = waiting_requests(node).await.or_log().into_iter().map(PrivateReport::Request);
+    let invitations = node.invitations().await.or_log().into_iter().filter(needs_reminder);
+    let moves = node.moves().await.or_log().into_iter().map(|moved| PrivateReport::MovedOn(moved.into()));
     let proposals = via::open_proposals(node).await.into_iter().map(|proposal| RelayReport::Proposed(proposal.into()));
     requests
         .chain(moves)

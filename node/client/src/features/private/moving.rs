@@ -1,6 +1,6 @@
 //! Moving on from any room to a private one, with the people whom the user confirms.
 
-use distchat_node::{PrivateError, RoomName};
+use distchat_node::{Code, PrivateError, RoomName};
 
 use super::roll::Roll;
 use crate::base::room_kind::RoomKind;
@@ -44,7 +44,7 @@ impl Moving {
     ) -> Result<Option<String>, Problem> {
         if matches!(RoomKind::of(room), RoomKind::Conversation | RoomKind::Notes) {
             return Err(Problem::new(
-                "not-private",
+                Code::NotPrivate,
                 "direct messages cannot be moved: `private LABEL` makes a new room",
             ));
         }

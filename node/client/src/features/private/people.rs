@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use distchat_node::{AuthorId, Contact, HeldPeer, Member, Person, PrivateError, TaggedName};
+use distchat_node::{AuthorId, Code, Contact, HeldPeer, Member, Person, TaggedName};
 
 use super::is_key;
 use crate::rpc::{Client, Problem, namesakes};
@@ -43,7 +43,7 @@ pub(crate) async fn recipient(node: &Client, who: &str) -> Result<Person, Proble
 /// Fails if a name may mean somebody else than the conversation that has it. A script does not see whom it is about to write to.
 pub(crate) async fn refuse_ambiguous(node: &Client, who: &str) -> Result<(), Problem> {
     match recipient(node, who).await {
-        Err(problem) if problem.code == "ambiguous-person" => Err(problem),
+        Err(problem) if problem.code == Code::AmbiguousPerson => Err(problem),
         // A conversation may be opened whatever else speaks against writing there: the node refuses the post.
         Ok(_) | Err(_) => Ok(()),
     }
@@ -119,9 +119,8 @@ fn bare(who: &str) -> &str {
 pub(crate) async fn ambiguous(node: &Client, who: &str, authors: Vec<AuthorId>) -> Problem {
     let who = bare(who);
     let described: Vec<AuthorId> = authors.iter().copied().take(namesakes::MAX_DESCRIBED).collect();
-    let Ok(known) = node.acquaintances(described).await else {
-        // A node of an older release can tell only their keys.
-        return PrivateError::Ambiguous { who: who.to_owned(), authors }.into();
-    };
-    namesakes::refusal(who, &known, authors.len())
+    match node.acquaintances(described).await {
+        Ok(known) => namesakes::refusal(who, &known, authors.len()),
+        Err(problem) => problem,
+    }
 }

@@ -11,8 +11,8 @@ use super::via::report::RelayReport;
 use crate::base::escape::visible;
 use crate::base::hints::{Hints, Step};
 use crate::base::names::name;
+use crate::base::plural::count;
 use crate::base::room_kind::{GROUP_LABEL, RoomKind};
-use crate::base::wording::Wording;
 
 /// How many invited members a notice names.
 const MAX_NAMED: usize = 30;
@@ -111,18 +111,12 @@ pub enum PrivateReport {
 impl PrivateReport {
     /// Returns rows of data, and a notice. The rows are escaped; the caller must escape the notice.
     pub fn text(&self, hints: Hints) -> (Vec<String>, Option<String>) {
-        self.text_in(hints, Wording::Plain)
+        (self.rows().iter().map(|row| visible(row).into_owned()).collect(), self.notice(hints))
     }
 
-    pub(crate) fn text_in(&self, hints: Hints, wording: Wording) -> (Vec<String>, Option<String>) {
-        (self.rows(wording).iter().map(|row| visible(row).into_owned()).collect(), self.notice(hints))
-    }
-
-    fn rows(&self, wording: Wording) -> Vec<String> {
-        let heading = |room: &RoomName, count: usize| match wording {
-            Wording::Plain => format!("who comes with you from {room} to the new room: {count}"),
-            Wording::Released => format!("who moves on from {room} with you: {count}"),
-        };
+    fn rows(&self) -> Vec<String> {
+        let heading =
+            |room: &RoomName, count: usize| format!("who comes with you from {room} to the new room: {count}");
         match self {
             Self::Joined(room) => vec![room.to_string()],
             Self::Invitation { text, .. } => vec![text.expose().clone()],
@@ -132,9 +126,8 @@ impl PrivateReport {
                 [row(contact)].into_iter().chain(groups.chunks(4).map(|groups| groups.join(" "))).collect()
             }
             Self::Contacts { contacts, invitations } => {
-                let listed = |invitation: &Invitation| {
-                    format!("{} (id {})", invited(invitation, wording), invitation.key.id.short())
-                };
+                let listed =
+                    |invitation: &Invitation| format!("{} (id {})", invited(invitation), invitation.key.id.short());
                 contacts.iter().map(row).chain(invitations.iter().map(listed)).collect()
             }
             Self::Remaining { room, members } => {
@@ -142,7 +135,7 @@ impl PrivateReport {
                 [heading(room, members.len())].into_iter().chain(rows).collect()
             }
             Self::Moving { room, members } => {
-                let rows = members.iter().map(|member| member_in(member, wording));
+                let rows = members.iter().map(member);
                 [heading(room, members.len())].into_iter().chain(rows).collect()
             }
             _ => Vec::new(),
@@ -162,7 +155,7 @@ impl PrivateReport {
                 _ => format!("you are in the private room {room}; {} lets others in", hints.word(Step::Invite)),
             },
             Self::Invitation { room, lifetime, .. } => {
-                let keeps = lifetime_clause(*lifetime, Wording::Plain);
+                let keeps = lifetime_clause(*lifetime);
                 format!(
                     "whoever has this can read all of {room}{keeps}, for good; they join with {}",
                     hints.word(Step::Accept)
@@ -174,10 +167,7 @@ impl PrivateReport {
                 // `accept` would take a name with a `~` for a pasted invitation, and a group message has no name.
                 let needs_id = secret::is_meant(&which) || is_to_group(invitation);
                 let which = if needs_id { invitation.key.id.short() } else { which };
-                format!(
-                    "{}; `{prefix}accept {which}` joins, `{prefix}decline {which}` declines",
-                    invited(invitation, Wording::Plain)
-                )
+                format!("{}; `{prefix}accept {which}` joins, `{prefix}decline {which}` declines", invited(invitation))
             }
             Self::Declined(invitation) if is_to_group(invitation) => {
                 "the invitation is declined: you get nothing from this group message, and its members are not told"
@@ -427,11 +417,7 @@ fn named(author: AuthorId, nick: Option<&String>) -> String {
 
 /// Names a member, with the number of their messages.
 pub fn member(member: &Member) -> String {
-    member_in(member, Wording::Plain)
-}
-
-fn member_in(member: &Member, wording: Wording) -> String {
-    format!("{} [{}]", named(member.author, Some(&member.nick)), wording.messages(member.messages))
+    format!("{} [{}]", named(member.author, Some(&member.nick)), count(member.messages, "message"))
 }
 
 pub fn person(person: &Person) -> String {
@@ -506,9 +492,9 @@ pub(super) fn kept_in_successor(kept: &[Person], room: &RoomName) -> Option<Stri
     ))
 }
 
-fn lifetime_clause(lifetime: Option<Lifetime>, wording: Wording) -> String {
+fn lifetime_clause(lifetime: Option<Lifetime>) -> String {
     let Some(time) = lifetime else { return String::new() };
-    wording.pick(format!(" (messages disappear after {time})"), format!(", which keeps lines for {time}"))
+    format!(" (messages disappear after {time})")
 }
 
 fn relay_clause(relay: Option<&str>) -> String {
@@ -580,7 +566,7 @@ pub fn destination(invitation: &Invitation) -> &str {
     if is_to_group(invitation) { "a group message" } else { invitation.label.as_str() }
 }
 
-fn invited(invitation: &Invitation, wording: Wording) -> String {
+fn invited(invitation: &Invitation) -> String {
     let from = person(&invitation.from);
     let with = list(invitation.invited.iter().map(person));
     let via = relay_clause(invitation.relay.as_deref());
@@ -590,7 +576,7 @@ fn invited(invitation: &Invitation, wording: Wording) -> String {
         None if is_to_group(invitation) => format!("{from} invites you to a group message"),
         None if invitation.is_team => format!("{from} invites you to the team {}", invitation.label),
         None => {
-            let keeps = lifetime_clause(invitation.lifetime, wording);
+            let keeps = lifetime_clause(invitation.lifetime);
             format!("{from} invites you to the private room {}{keeps}", invitation.label)
         }
     };

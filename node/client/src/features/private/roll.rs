@@ -1,11 +1,11 @@
 //! The *roll* lists who moves on to a successor room. The node decides that; this module finds the people whom the user has named.
 
-use distchat_node::{AuthorId, Exclusion, Member, RoomName};
+use distchat_node::{AuthorId, Code, Exclusion, Member, RoomName};
 
 use super::people::{self, Scope};
 use super::report::PrivateReport;
 use crate::base::room_kind::RoomKind;
-use crate::rpc::{Client, MEMBERS, Problem};
+use crate::rpc::{Client, MEMBERS, OrLog, Problem};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Roll {
@@ -31,8 +31,8 @@ impl Roll {
     /// Everybody but those with these names or keys.
     pub(crate) async fn without(node: &Client, room: &RoomName, names: &[String]) -> Result<Self, Problem> {
         let removed = find(node, room, names).await?;
-        let added = [];
-        Ok(node.candidates(room, &removed, &added).await?.into_iter().collect())
+        let added = Vec::new();
+        Ok(node.candidates(room.clone(), removed, added).await?.into_iter().collect())
     }
 
     /// Lists only the members with these names or keys. A named person is listed even if another member has removed them.
@@ -71,7 +71,7 @@ impl Roll {
 
 /// Returns everybody who could move on, if the user removes and adds nobody.
 async fn all_candidates(node: &Client, room: &RoomName) -> Result<Vec<(Member, Option<Exclusion>)>, Problem> {
-    node.candidates(room, &[], &[]).await
+    node.candidates(room.clone(), Vec::new(), Vec::new()).await
 }
 
 async fn find(node: &Client, room: &RoomName, names: &[String]) -> Result<Vec<AuthorId>, Problem> {
@@ -81,7 +81,7 @@ async fn find(node: &Client, room: &RoomName, names: &[String]) -> Result<Vec<Au
     let mut authors = Vec::new();
     for who in names {
         match pick(node, room, &members, who).await {
-            Err(problem) if problem.code == "unknown-person" && was_member(node, room, who).await => {
+            Err(problem) if problem.code == Code::UnknownPerson && was_member(node, room, who).await => {
                 return Err(Problem { message: format!("{who} has already been removed from {room}"), ..problem });
             }
             picked => authors.push(picked?),
@@ -101,10 +101,9 @@ async fn was_member(node: &Client, room: &RoomName, who: &str) -> bool {
     false
 }
 
-/// Returns the rooms whose messages this one shows. A node of an older release cannot say.
+/// Returns the rooms whose messages this one shows.
 pub(crate) async fn earlier_rooms(node: &Client, room: &RoomName) -> Vec<RoomName> {
-    let all =
-        if RoomKind::of(room).has_invitation() { node.successions().await.unwrap_or_default() } else { Vec::new() };
+    let all = if RoomKind::of(room).has_invitation() { node.successions().await.or_log() } else { Vec::new() };
     all.into_iter().filter(|succession| succession.room == *room).map(|succession| succession.earlier).collect()
 }
 
@@ -119,12 +118,12 @@ pub async fn earlier_messages(node: &Client, room: &RoomName) -> Option<String> 
 
 /// Returns a report for each earlier room with members who have not followed.
 pub(crate) async fn awaited(node: &Client) -> Vec<PrivateReport> {
-    let all = node.successions().await.unwrap_or_default();
+    let all = node.successions().await.or_log();
     all.into_iter().filter(|succession| !succession.awaited.is_empty()).map(PrivateReport::Awaited).collect()
 }
 
 /// Returns the one of these members who has this name or key.
 pub(crate) async fn pick(node: &Client, room: &RoomName, members: &[Member], who: &str) -> Result<AuthorId, Problem> {
     let found = people::resolve(node, Scope::Room(members), who).await?;
-    found.ok_or_else(|| Problem::new("unknown-person", format!("{room} has no other member {who}")))
+    found.ok_or_else(|| Problem::new(Code::UnknownPerson, format!("{room} has no other member {who}")))
 }

@@ -6,7 +6,7 @@
 
 use std::ops::Range;
 
-use distchat_node::{LinkCode, RelayAddress, RoomName};
+use distchat_node::{Code, LinkCode, RelayAddress, RoomName};
 
 use super::mail::{self, is_dash, is_invisible, is_tilde};
 use super::team_digits::{self, TEAM_DIGITS};
@@ -185,7 +185,7 @@ pub async fn check_room(node: &Client, name: &RoomName) -> Result<(), Problem> {
         Some(room) => format!("this is the invitation to {room} with other characters around it: `accept` takes it"),
         None => "this looks like an invitation with a typo, or a part of one: copy it again".to_owned(),
     };
-    Err(Problem::new("bad-invitation", format!("no room was opened: {why}")))
+    Err(Problem::new(Code::BadInvitation, format!("no room was opened: {why}")))
 }
 
 /// Whether this is a digit of base 32, in which secrets are written.

@@ -5,7 +5,7 @@ use std::path::Path;
 use super::failed;
 use crate::base::system::System;
 use crate::rpc::Problem;
-use crate::rpc::exit::ADDRESS;
+use crate::rpc::exit::Exit;
 
 /// A file without these words is the user's own, and is never replaced or deleted.
 pub(super) const MARK: &str = "Written by `distchat service install`";
@@ -57,6 +57,7 @@ impl LoginEntry {
         let escape = |word: &str| word.replace('\\', r"\\").replace('"', "\\\"").replace('%', "%%").replace('$', "$$");
         let words = self.words().map(|word| format!("\"{}\"", escape(word))).collect::<Vec<_>>().join(" ");
         // systemd refuses a quote or a backslash in the program's path, but not in an argument. So the path goes to a shell.
+        let address_exit = Exit::Address as u8;
         format!(
             r#"# {MARK}, which replaces this file. `systemctl --user edit` keeps your changes.
 
@@ -71,7 +72,7 @@ ExecStart=/bin/sh -c 'exec "$$0" "$$@"' {words}
 SyslogIdentifier=distchat
 Restart=on-abnormal
 # An address that is not there yet, or a panic.
-RestartForceExitStatus={ADDRESS} 101
+RestartForceExitStatus={address_exit} 101
 RestartSec=5
 TimeoutStopSec=15
 

@@ -16,6 +16,7 @@ use super::version::Version;
 use super::{POLL, failed, unusable};
 use crate::base::system::owner_only;
 use crate::rpc::Problem;
+use distchat_node::Code;
 
 /// Held by the background program until its node has stopped.
 const RUNNING_LOCK: &str = "running.lock";
@@ -81,7 +82,12 @@ fn modified(program: &str) -> Option<SystemTime> {
 #[derive(Serialize, Deserialize)]
 pub(super) enum RunOutcome {
     Serving(Launch),
-    Failed { code: u8, message: String },
+    /// During an upgrade, writer and reader may be of different releases. `code` is the exit code, which all of them have.
+    Failed {
+        code: u8,
+        cause: Option<Code>,
+        message: String,
+    },
 }
 
 pub(super) enum RunState {

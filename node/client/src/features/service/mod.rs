@@ -26,7 +26,7 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use distchat_node::Config;
+use distchat_node::{Code, Config};
 use serde::Serialize;
 
 use self::entry::LoginEntry;
@@ -40,7 +40,7 @@ use self::registry as login;
 #[cfg(all(unix, not(target_os = "macos")))]
 use self::systemd as login;
 use crate::features::files::blocking;
-use crate::rpc::exit::Failure;
+use crate::rpc::exit::Exit;
 use crate::rpc::{OpenError, Problem};
 
 const POLL: Duration = Duration::from_millis(40);
@@ -80,9 +80,9 @@ pub struct Status {
 
 impl Service {
     /// Each option has the form `--key=value`.
-    pub fn new(config: &Config, options: Vec<String>, is_background: bool) -> Result<Self, Failure> {
+    pub fn new(config: &Config, options: Vec<String>, is_background: bool) -> Result<Self, Problem> {
         let why = "with --memory, nothing could find the program again: use `distchat web --memory` instead";
-        let profile = config.directory().map_err(OpenError::from)?.ok_or_else(|| Failure::usage(why.to_owned()))?;
+        let profile = config.directory().map_err(OpenError::from)?.ok_or_else(|| Problem::usage(why.to_owned()))?;
         let profile = std::path::absolute(&profile).map_err(unusable(&profile))?;
         Ok(Self {
             name: config.profile.clone(),
@@ -261,14 +261,11 @@ impl Service {
     }
 
     /// Registers the program, and has the system start it. If it does not come up, all is put back.
-    pub fn install(&self) -> Result<ServedPage, Failure> {
+    pub fn install(&self) -> Result<ServedPage, Problem> {
         let _turn = self.folder.turn()?;
         let running = self.folder.serving();
         let before = self.register()?;
-        let started = match self.end() {
-            Ok(()) => self.await_page(|| self.start_entry(&self.own)),
-            Err(problem) => Err(Failure::from(problem)),
-        };
+        let started = self.end().and_then(|()| self.await_page(|| self.start_entry(&self.own)));
         if started.is_err() {
             self.undo_install(before, running);
         }
@@ -304,7 +301,7 @@ impl Service {
     }
 
     /// Returns the page, and starts the program if nothing serves it.
-    pub fn start(&self) -> Result<ServedPage, Failure> {
+    pub fn start(&self) -> Result<ServedPage, Problem> {
         let _turn = self.folder.turn()?;
         self.await_page(|| self.spawn(&self.own.options))
     }
@@ -337,7 +334,7 @@ impl Service {
     }
 
     /// Waits until any process serves the page. Calls `start` at most once, if there is no page and the program is stopped.
-    fn await_page(&self, start: impl Fn() -> Result<(), Problem>) -> Result<ServedPage, Failure> {
+    fn await_page(&self, start: impl Fn() -> Result<(), Problem>) -> Result<ServedPage, Problem> {
         let began = Instant::now();
         let mut last_progress = Instant::now();
         let mut is_started = false;
@@ -349,19 +346,19 @@ impl Service {
                 return Ok(page);
             } else if matches!(state, RunState::Serving(_)) && !self.profile().exists() {
                 let remedy = "bring it back, or run `distchat service stop`";
-                return Err(Failure::unexpected(format!("the folder {} is gone: {remedy}", self.profile().display())));
+                return Err(Problem::unexpected(format!("the folder {} is gone: {remedy}", self.profile().display())));
             } else if matches!(state, RunState::Stopped) && !is_started {
                 self.folder.clear_outcome()?;
                 start()?;
                 last_progress = Instant::now();
                 is_started = true;
-            } else if let Some(RunOutcome::Failed { code, message }) = self.folder.outcome() {
-                return Err(Failure { message, code });
+            } else if let Some(RunOutcome::Failed { cause, message, .. }) = self.folder.outcome() {
+                return Err(Problem::new(cause.unwrap_or(Code::Service), message));
             }
             std::thread::sleep(POLL);
         }
         let why = "the page has not come up: run `distchat service stop`, and then `distchat web` to see why";
-        Err(Failure::unexpected(why.to_owned()))
+        Err(Problem::unexpected(why.to_owned()))
     }
 
     /// Asks the program to end, and waits until it has.
@@ -390,15 +387,16 @@ impl Service {
     /// Runs `serve` as the background program, unless there is one.
     ///
     /// If a waiting command will show a failure, the returned failure has an empty message.
-    pub fn run(&self, serve: impl FnOnce() -> Result<(), Failure>) -> Result<(), Failure> {
+    pub fn run(&self, serve: impl FnOnce() -> Result<(), Problem>) -> Result<(), Problem> {
         let Some(_running) = self.folder.occupy()? else { return Ok(()) };
         program::leave_terminal();
-        let Err(Failure { mut message, code }) = serve() else { return Ok(()) };
-        let is_recorded = self.folder.report(&RunOutcome::Failed { code, message: message.clone() }).is_ok();
+        let Err(Problem { mut message, code }) = serve() else { return Ok(()) };
+        let failed = RunOutcome::Failed { code: Exit::from(code) as u8, cause: Some(code), message: message.clone() };
+        let is_recorded = self.folder.report(&failed).is_ok();
         if is_recorded && self.folder.is_awaited() {
             message.clear();
         }
-        Err(Failure { message, code })
+        Err(Problem { message, code })
     }
 
     /// Reports that this process serves the page, and returns when it is asked to end.
@@ -434,7 +432,7 @@ fn warn_unless_undone(undone: Result<(), Problem>) {
 }
 
 fn failed(message: impl Into<String>) -> Problem {
-    Problem::new("service", message)
+    Problem::new(Code::Service, message)
 }
 
 fn unusable(path: &Path) -> impl FnOnce(std::io::Error) -> Problem + '_ {
@@ -443,6 +441,7 @@ fn unusable(path: &Path) -> impl FnOnce(std::io::Error) -> Problem + '_ {
 
 /// Returns a path as it can be written into an entry or the options.
 pub fn unicode(path: &Path) -> Result<String, Problem> {
-    let why = || Problem::new("usage", format!("{} is not Unicode: rename it, or use `distchat web`", path.display()));
+    let why =
+        || Problem::new(Code::Usage, format!("{} is not Unicode: rename it, or use `distchat web`", path.display()));
     path.to_str().map(str::to_owned).ok_or_else(why)
 }

@@ -7,7 +7,6 @@ use distchat_node::Config;
 use super::folder::{Launch, RunOutcome};
 use super::version::Version;
 use super::{Holder, ServedPage, Service, login, program, warn_unless_undone};
-use crate::rpc::exit::Failure;
 use crate::rpc::{Problem, running_version};
 
 /// The result of [`start_newest`].
@@ -20,14 +19,14 @@ pub struct Started {
 }
 
 /// Returns the page. If nothing serves it, starts the newest known program. That also replaces an older background program.
-pub fn start_newest(service: &Service) -> Result<Started, Failure> {
+pub fn start_newest(service: &Service) -> Result<Started, Problem> {
     let _turn = service.folder.turn()?;
     let Some(newer) = newer_program(service) else { return take_over(service) };
     let notice = format!("the newer program {} is used instead of this one", newer.program);
     let own = Launch { options: service.own.options.clone(), ..newer };
     match take_over(&Service { own, ..service.clone() }) {
         Ok(started) => Ok(Started { notice: Some(notice), ..started }),
-        Err(Failure { message, code }) => Err(Failure { message: format!("{message} ({notice})"), code }),
+        Err(Problem { message, code }) => Err(Problem { message: format!("{message} ({notice})"), code }),
     }
 }
 
@@ -61,7 +60,7 @@ fn newer_program(service: &Service) -> Option<Launch> {
 }
 
 /// Puts the service's own program in the place of older ones. If it does not come up, they are put back.
-fn take_over(service: &Service) -> Result<Started, Failure> {
+fn take_over(service: &Service) -> Result<Started, Problem> {
     // If nothing runs, this starts the own program. Otherwise it waits for the running one, which may still be starting.
     let page = service.await_page(|| service.spawn(&service.own.options))?;
     let (replaced_entry, warning) = match update_entry(service) {
@@ -81,23 +80,23 @@ fn take_over(service: &Service) -> Result<Started, Failure> {
                 format!("this program now runs instead of the older one that was started from {}", older.program);
             Ok(Started { page, notice: Some(notice), warning })
         }
-        Err(Failure { message, code }) => {
+        Err(Problem { message, code }) => {
             let state = match put_back(service, replaced_entry.as_ref(), older) {
                 Ok(()) => "it runs again".to_owned(),
                 Err(failure) => format!("it does not start again either, so you may be offline: {}", failure.message),
             };
-            Err(Failure { message: format!("the older program could not be replaced: {message}; {state}"), code })
+            Err(Problem { message: format!("the older program could not be replaced: {message}; {state}"), code })
         }
     }
 }
 
-fn restart(service: &Service, start: impl Fn() -> Result<(), Problem>) -> Result<ServedPage, Failure> {
+fn restart(service: &Service, start: impl Fn() -> Result<(), Problem>) -> Result<ServedPage, Problem> {
     service.end()?;
     service.await_page(start)
 }
 
 /// Restarts the older program. Its login entry is restored only if that works: the newer program may have upgraded the profile.
-fn put_back(service: &Service, replaced_entry: Option<&Launch>, older: Launch) -> Result<(), Failure> {
+fn put_back(service: &Service, replaced_entry: Option<&Launch>, older: Launch) -> Result<(), Problem> {
     let previous = Service { own: older, ..service.clone() };
     restart(&previous, || previous.spawn(&previous.own.options))?;
     if let Some(launch) = replaced_entry {

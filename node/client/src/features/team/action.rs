@@ -168,7 +168,7 @@ pub enum TeamAction {
     },
     /// Hide anybody's message for all members
     ///
-    /// Only an admin can. The message stays on the members' disks, and release 0.6 still shows it. In the chat,
+    /// Only an admin can. The message stays on the members' disks. In the chat,
     /// `/team hide` alone hides the selected message.
     Hide {
         /// The room with the message, such as acme/dev

@@ -47,9 +47,9 @@ impl Consequence {
         match self {
             Self::Lapsed { can_be_added: true } => "one of its members can add you again".to_owned(),
             Self::Lapsed { can_be_added: false } => "nobody can add you again, so begin a new one".to_owned(),
-            Self::Returned(_) => "if their computer has release 0.7, they read it all the same".to_owned(),
+            Self::Returned(_) => "if their distchat is out of date, they read it all the same".to_owned(),
             Self::GroupIsOver(_) => {
-                "they read it only if their computer has release 0.7, so write to everybody by name for a new one"
+                "they read it only if their distchat is out of date, so write to everybody by name for a new one"
                     .to_owned()
             }
             Self::LacksFiles(_, files) => {
@@ -59,7 +59,7 @@ impl Consequence {
     }
 }
 
-/// Returns what the user has not dismissed. A node of an older release knows of nothing.
+/// Returns what the user has not dismissed.
 pub(crate) async fn consequences(node: &Client, room: &RoomName) -> Vec<Consequence> {
     if !RoomKind::of(room).is_unlisted() {
         return Vec::new();

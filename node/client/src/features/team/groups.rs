@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use distchat_node::{AuthorId, Person, PrivateTeamRoom, RoomName, Team};
+use distchat_node::{AuthorId, Code, Person, PrivateTeamRoom, RoomName, Team};
 
-use super::private::{PrivateRoom, require_capability};
+use super::private::PrivateRoom;
 use crate::features::private::{people, secret};
 use crate::rpc::{Client, Problem};
 
@@ -95,7 +95,7 @@ pub(crate) fn split(text: &str) -> Vec<String> {
 async fn is_somebody(node: &Client, name: &str) -> bool {
     match node.find_person(name.to_owned()).await {
         Ok(_) => true,
-        Err(problem) => problem.code != "unknown-person",
+        Err(problem) => problem.code != Code::UnknownPerson,
     }
 }
 
@@ -112,7 +112,7 @@ pub(crate) async fn listed_in(node: &Client, room: &RoomName) -> Option<Vec<Stri
     if !room.is_public() || !names.iter().all(|name| name.starts_with('@')) {
         return None;
     }
-    let has_no_team = !node.capabilities().teams || node.teams().await.is_ok_and(|teams| teams.is_empty());
+    let has_no_team = node.teams().await.is_ok_and(|teams| teams.is_empty());
     let is_in_use = node.stored_rooms().await.is_ok_and(|all| all.iter().any(|stored| stored.name == *room));
     if has_no_team || is_in_use { None } else { Some(names) }
 }
@@ -133,12 +133,11 @@ pub(crate) async fn resembles_list(node: &Client, room: &RoomName) -> bool {
 
 /// Returns the group message with these people, which is created if there is none.
 pub(crate) async fn open(node: &Client, names: &[String]) -> Result<RoomName, Problem> {
-    require_capability(node)?;
     let mut problem = match others(node, names).await {
         Ok(with) => return node.open_group(with).await,
         Err(problem) => problem,
     };
-    if problem.code == "unknown-person" && Box::pin(find_with_former(node, names)).await.is_some() {
+    if problem.code == Code::UnknownPerson && Box::pin(find_with_former(node, names)).await.is_some() {
         let list = names.join(",");
         problem.message =
             format!("one of you is no longer in the team: `distchat history dm/{list}` shows your messages");
@@ -222,11 +221,10 @@ fn everybody_in(group: &PrivateTeamRoom) -> BTreeSet<AuthorId> {
 
 /// Like [`open`], but creates nothing.
 pub(super) async fn find(node: &Client, names: &[String]) -> Result<RoomName, Problem> {
-    require_capability(node)?;
     let with = others(node, names).await?;
     let found = node.existing_group(with).await?;
     let why = "you have no group message with exactly these people: `send` begins one";
-    found.ok_or_else(|| Problem::new("no-such-room", why))
+    found.ok_or_else(|| Problem::new(Code::NoSuchRoom, why))
 }
 
 /// Finds the only group message with these names, even if they or the user have left the team. It is not for writing.
@@ -277,7 +275,7 @@ async fn find_colleague(node: &Client, teams: &[Team], name: &str) -> Result<Per
             Ok(person) => {
                 fitting.insert(person.author, person);
             }
-            Err(problem) if problem.code == "unknown-person" => {}
+            Err(problem) if problem.code == Code::UnknownPerson => {}
             Err(problem) => return Err(problem),
         }
     }
@@ -287,7 +285,7 @@ async fn find_colleague(node: &Client, teams: &[Team], name: &str) -> Result<Per
     fitting.into_values().next().ok_or_else(|| {
         let name = name.trim_start_matches('@');
         let why = format!("a group message is for members of your team, and none is called {}", secret::hide(name));
-        Problem::new("unknown-person", why)
+        Problem::new(Code::UnknownPerson, why)
     })
 }
 

@@ -1,6 +1,6 @@
 //! An admin hides anybody's message, or shows it again.
 
-use distchat_node::{Key, Line, Page, Post, PostToken, Role, RoomName, TeamError};
+use distchat_node::{Code, Key, Line, Page, Post, PostToken, Role, RoomName, TeamError};
 
 use super::{TeamReport, team_of};
 use crate::base::hints::Hints;
@@ -33,10 +33,10 @@ pub(crate) async fn selected(
     let Some(key) = key else {
         let off = if hidden { "" } else { " --off" };
         let why = format!("no message is selected: select one, or write `/team hide {name} --id ID{off}`");
-        return Err(Problem::new("usage", why));
+        return Err(Problem::new(Code::Usage, why));
     };
     let Some(line) = room.lines(Page::These(vec![key])).await?.pop() else {
-        return Err(Problem::new("nothing-to-change", format!("{name} no longer has this message")));
+        return Err(Problem::new(Code::NothingToChange, format!("{name} no longer has this message")));
     };
     post(room, &line, hidden, token, hints).await
 }
@@ -63,7 +63,7 @@ async fn find(room: &Room, id: &str) -> Result<Line, Problem> {
     }
     let name = room.name();
     let why = format!("{name} has no message with the id {id}: `distchat history {name} --json` has all ids");
-    Err(Problem::new("nothing-to-change", why))
+    Err(Problem::new(Code::NothingToChange, why))
 }
 
 /// Hides or shows a line, and returns the confirmation. That does not quote the line, whose text is to leave the screen.
@@ -80,15 +80,13 @@ async fn post(
         message.push_str(&format!(" {}", line.key.id.short()));
     }
     if line.is_retracted() {
-        return Err(Problem::new("nothing-to-change", format!("{message} is deleted already, for good")));
+        return Err(Problem::new(Code::NothingToChange, format!("{message} is deleted already, for good")));
     }
     room.post_once(Post::Hide { to: line.key, hidden }, token).await?;
     if !hidden {
         return Ok(format!("{message} is shown again"));
     }
-    let mut confirmation = format!(
-        "{message} is hidden; it stays on members' computers, and distchat 0.6 still shows it, so change any password in it"
-    );
+    let mut confirmation = format!("{message} is hidden; it stays on members' computers, so change any password in it");
     if let Some(earlier) = &line.earlier {
         confirmation.push_str(&format!("; it was written in {earlier}, where people outside the team still see it"));
     }

@@ -1,14 +1,14 @@
 //! The time between accepting an invitation to a team and a member's answer.
 
-use distchat_node::{DeviceKind, JoinProgress, Team, TeamError, TeamEventKind, TeamStanding};
+use distchat_node::{Code, DeviceKind, JoinProgress, Team, TeamError, TeamEventKind, TeamStanding};
 
 use crate::rpc::{Client, Problem};
 
 /// Rewords the problem that the user has not joined yet, to say how far their request has come. Any other problem stays.
 ///
-/// The node cannot say that, because released programs expect [`TeamError::Waiting`], which has only the team's name.
+/// The node cannot say that, because [`TeamError::Waiting`] has only the team's name.
 pub(crate) async fn explain(node: &Client, problem: Problem) -> Problem {
-    if problem.code != "team-waiting" {
+    if problem.code != Code::TeamWaiting {
         return problem;
     }
     for team in node.teams().await.unwrap_or_default() {

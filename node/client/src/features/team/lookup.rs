@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use distchat_node::{PrivateTeamRoom, RoomName, Team};
+use distchat_node::{Code, PrivateTeamRoom, RoomName, Team};
 use tokio::time::{Instant, timeout_at};
 
 use super::report::{self, names};
@@ -83,7 +83,7 @@ pub(crate) async fn resolve(node: &Client, typed: &RoomName, purpose: Purpose) -
         ),
         several => format!("{typed} may mean {}: give the whole name", describe(&team, several, purpose)),
     };
-    Err(Problem::new("bad-room", why))
+    Err(Problem::new(Code::BadRoom, why))
 }
 
 /// Replaces a short name by the local name. Any other name stays, also an unknown one: the caller has an error for that.
@@ -94,7 +94,7 @@ pub(crate) async fn expand(node: &Client, room: &mut RoomName, purpose: Purpose)
     let found = resolve(node, room, purpose).await;
     match found {
         Ok(resolved) => *room = resolved,
-        Err(problem) if problem.code == "bad-room" => return Err(problem),
+        Err(problem) if problem.code == Code::BadRoom => return Err(problem),
         Err(_) => {}
     }
     Ok(())
@@ -113,7 +113,7 @@ pub async fn resolve_argument(
     }
     if typed.is_conversation() && Box::pin(groups::begins_list(node, typed.label())).await {
         let why = format!("the list of people ends in a comma: write it without spaces, as in {typed}WHO");
-        return Err(Problem::new("unknown-person", why));
+        return Err(Problem::new(Code::UnknownPerson, why));
     }
     let mut found = resolve(node, typed, purpose).await;
     let Some(team) = typed.team() else { return found };
@@ -166,7 +166,7 @@ async fn wait_for_room(
 }
 
 fn is_unknown(found: &Result<RoomName, Problem>) -> bool {
-    found.as_ref().is_err_and(|problem| problem.code == "no-such-room")
+    found.as_ref().is_err_and(|problem| problem.code == Code::NoSuchRoom)
 }
 
 async fn resolve_group(
@@ -190,7 +190,7 @@ async fn resolve_group(
     }
     match if_no_group {
         IfNoGroup::Fail => match groups::find(node, people).await {
-            Err(problem) if problem.code != "ambiguous-person" => {
+            Err(problem) if problem.code != Code::AmbiguousPerson => {
                 groups::find_with_former(node, people).await.ok_or(problem)
             }
             found => found,

@@ -30,7 +30,7 @@ pub async fn check(node: Client, room: RoomName, first: Key, last: Key) -> Vec<S
 async fn find_unreached(node: &Client, room: &RoomName, first: Key, last: Key) -> Vec<Person> {
     match node.unreached_members(room.clone(), first, last).await {
         Ok(unreached) => unreached,
-        // The node is of an older release, or the user has left the room. The lines are stored all the same.
+        // The user may have left the room. The lines are stored all the same.
         Err(problem) => {
             tracing::debug!(%room, %problem, "it is not known whether the mentions arrive");
             Vec::new()

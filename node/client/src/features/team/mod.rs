@@ -19,7 +19,7 @@ pub mod titles;
 
 use distchat_crdt::team::Invitation;
 use distchat_node::{
-    AuthorId, Lifetime, OpenInvitation, Person, RelayAddress, Role, RoomName, Secret, TeamChange, TeamError,
+    AuthorId, Code, Lifetime, OpenInvitation, Person, RelayAddress, Role, RoomName, Secret, TeamChange, TeamError,
 };
 
 pub use self::action::TeamAction;
@@ -51,8 +51,8 @@ pub(crate) fn team_of(room: &RoomName) -> Result<String, TeamError> {
 
 /// `typed` is a relay's address, or the name of a team that uses it.
 async fn address(node: &Client, typed: &Secret<String>) -> Result<RelayAddress, Problem> {
-    let source = via::RelaySource::parse(typed.expose()).map_err(|why| Problem::new("bad-relay", why))?;
-    Box::pin(source.resolve(node, "bad-relay")).await
+    let source = via::RelaySource::parse(typed.expose()).map_err(|why| Problem::new(Code::BadRelay, why))?;
+    Box::pin(source.resolve(node, Code::BadRelay)).await
 }
 
 fn is_off(typed: &Secret<String>) -> bool {
@@ -208,11 +208,7 @@ async fn find_invitees(node: &Client, team: &str, who: &[String]) -> Result<Vec<
 
 async fn whole_log(node: &Client, team: String) -> Result<TeamReport, Problem> {
     let mut team = node.team(team).await?;
-    match node.team_log(team.name.clone()).await {
-        // Release 0.6 can tell only the latest changes, which `team.log` has already.
-        Err(problem) if problem.code == "node-too-old" => {}
-        log => team.log = log?,
-    }
+    team.log = node.team_log(team.name.clone()).await?;
     Ok(TeamReport::Log(team))
 }
 
@@ -237,7 +233,7 @@ async fn cancel(node: &Client, team: String, which: &str) -> Result<Vec<TeamRepo
         "no such invitation is open: `team invitations {team}` lists those that are. If it was used, \
          `team log {team}` shows who has joined, and `team remove {team} WHO` removes them"
     );
-    if reports.is_empty() { Err(Problem::new("no-invitation", why)) } else { Ok(reports) }
+    if reports.is_empty() { Err(Problem::new(Code::NoInvitation, why)) } else { Ok(reports) }
 }
 
 async fn remove(node: &Client, team: String, who: Vec<String>) -> Result<Vec<TeamReport>, Problem> {

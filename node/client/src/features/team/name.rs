@@ -1,7 +1,7 @@
 //! Says why a team cannot have a name. The node's error only lists the rules.
 
 use distchat_crdt::{private::MAX_LABEL, team::is_label};
-use distchat_node::RoomName;
+use distchat_node::{Code, RoomName};
 
 use crate::rpc::Problem;
 
@@ -22,7 +22,7 @@ pub(super) fn check(name: &str) -> Result<(), Problem> {
     let parts: Vec<&str> = name.split(is_stray).filter(|part| !["", "-"].contains(part)).collect();
     let offer = parts.join("-").to_lowercase();
     let advice = if is_valid(&offer) { format!("try {offer}") } else { "choose another".to_owned() };
-    Err(Problem::new("bad-label", format!("a team's name {cause}: {advice}")))
+    Err(Problem::new(Code::BadLabel, format!("a team's name {cause}: {advice}")))
 }
 
 #[cfg(test)]

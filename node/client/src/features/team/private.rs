@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use distchat_node::{AuthorId, Person, PrivateTeamRoom, RoomName, Team};
+use distchat_node::{AuthorId, Code, Person, PrivateTeamRoom, RoomName, Team};
 
 use super::report::name;
 use crate::base::room_kind::RoomKind;
 use crate::features::private::{invitees, people};
-use crate::rpc::{Client, Problem};
+use crate::rpc::{Client, OrLog, Problem};
 
 /// A private room or a group message, with its team.
 pub(crate) struct PrivateRoom {
@@ -42,10 +42,10 @@ pub(super) fn shown(team: &Team, private: &PrivateTeamRoom) -> String {
     if private.is_group { format!("the group message with {title}") } else { format!("{}/{title}", team.name) }
 }
 
-/// Returns what people call each private room of the user's teams. A node before 0.6 knows of no teams.
+/// Returns what people call each private room of the user's teams.
 pub(crate) async fn private_titles(node: &Client) -> BTreeMap<RoomName, String> {
     let mut titles = BTreeMap::new();
-    for team in node.teams().await.unwrap_or_default() {
+    for team in node.teams().await.or_log() {
         for private in &team.private_rooms {
             titles.insert(private.room.clone(), shown(&team, private));
         }
@@ -60,7 +60,7 @@ pub(crate) fn return_warnings(team: &Team, invited: &[AuthorId]) -> Vec<String> 
         for person in private.former.iter().filter(|person| invited.contains(&person.author)) {
             let room = shown(team, private);
             warnings.push(format!(
-                "{} stays out of {room} after joining, unless their computer has release 0.7: then they read all of it",
+                "{} stays out of {room} after joining, unless their distchat is out of date: then they read all of it",
                 name(person)
             ));
         }
@@ -68,18 +68,10 @@ pub(crate) fn return_warnings(team: &Team, invited: &[AuthorId]) -> Vec<String> 
     warnings
 }
 
-pub(crate) fn require_capability(node: &Client) -> Result<(), Problem> {
-    if node.capabilities().private_team_rooms {
-        return Ok(());
-    }
-    let why = "the distchat that is running is an older release, without private rooms in a team: restart it";
-    Err(Problem::new("node-too-old", why))
-}
-
 /// Fails if this is a private room of a team. `reason` goes on after "ROOM is private, and".
 pub(crate) async fn refuse(node: &Client, room: &RoomName, reason: &str) -> Result<(), Problem> {
     match PrivateRoom::find(node, room).await? {
-        Some(private) => Err(Problem::new("bad-room", format!("{} is private, and {reason}", private.shown()))),
+        Some(private) => Err(Problem::new(Code::BadRoom, format!("{} is private, and {reason}", private.shown()))),
         None => Ok(()),
     }
 }
@@ -105,12 +97,12 @@ pub(crate) async fn typed_colleagues(node: &Client, team: &str, text: &str) -> R
     }
     let one = match people::team_member(node, team, text).await {
         Ok(one) => one,
-        Err(problem) if problem.code == "ambiguous-person" => return Err(problem),
+        Err(problem) if problem.code == Code::AmbiguousPerson => return Err(problem),
         Err(_) => return several,
     };
     if several.is_ok() {
         let why = format!("this may mean {} ({}), or several people: give keys", name(&one), one.author.short());
-        return Err(Problem::new("ambiguous-person", why));
+        return Err(Problem::new(Code::AmbiguousPerson, why));
     }
     Ok(vec![one])
 }

@@ -1,6 +1,6 @@
 //! `team replace`: an admin puts a colleague's new key in the place of a lost one.
 
-use distchat_node::{AuthorId, Person, PrivateError, Role, Team, TeamError, TeamEvent, TeamEventKind};
+use distchat_node::{AuthorId, Code, Person, PrivateError, Role, Team, TeamError, TeamEvent, TeamEventKind};
 
 use super::TeamReport;
 use super::report::name;
@@ -10,7 +10,7 @@ use crate::rpc::{Client, Problem};
 /// Reads the new key. Its first digits are not enough: a thief can make a key that begins alike, and offer that.
 pub(crate) fn new_key(typed: &str) -> Result<AuthorId, Problem> {
     let why = "give all 64 digits of the new key, as `distchat id` prints them on that person's computer";
-    AuthorId::from_hex(&typed.trim().to_ascii_lowercase()).ok_or_else(|| Problem::new("bad-key", why))
+    AuthorId::from_hex(&typed.trim().to_ascii_lowercase()).ok_or_else(|| Problem::new(Code::BadKey, why))
 }
 
 /// Finds the key that `new` replaces. It may be out of the team already: it was removed, or has left when it was retired.
@@ -46,7 +46,7 @@ async fn check_unused(node: &Client, team: &Team, old: &Person, new: AuthorId) -
         return Ok(());
     }
     let why = format!("this is no new key: {} has been in {} with it", name(holder), team.name);
-    Err(Problem::new("bad-key", why))
+    Err(Problem::new(Code::BadKey, why))
 }
 
 /// Returns the former members, without those whose keys were replaced by another colleague's than `new`.
@@ -84,8 +84,8 @@ pub(super) async fn run(node: &Client, team: String, who: &str, key: &str) -> Re
     let who = name(&old);
     let text = format!(
         "{who} is an ordinary member of {team} with the new key {}. Once their computer has been online, colleagues send the \
-         old key no more direct messages, and are asked to use the new one. Those with release 0.7 or earlier may go on \
-         writing to the old key: tell them",
+         old key no more direct messages, and are asked to use the new one. Those whose distchat is out of date may go \
+         on writing to the old key: tell them",
         new.short()
     );
     Ok(TeamReport::Changed { team, text })

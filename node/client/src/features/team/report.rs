@@ -8,9 +8,9 @@ use serde_json::{Value, json};
 
 use super::lookup;
 use crate::base::clock::{self, Clock};
+use crate::base::destination::Destination;
 use crate::base::escape::visible;
 use crate::base::hints::{Hints, Step};
-use crate::base::wording::Wording;
 
 #[derive(Clone, Debug)]
 pub enum TeamReport {
@@ -71,7 +71,7 @@ pub enum TeamReport {
 
 impl TeamReport {
     /// Returns rows of data, and a notice. The rows are escaped; the caller must escape the notice.
-    pub fn text(&self, hints: Hints, clock: &Clock, wording: Wording) -> (Vec<String>, Option<String>) {
+    pub fn text(&self, hints: Hints, clock: &Clock, destination: Destination) -> (Vec<String>, Option<String>) {
         let prefix = hints.prefix();
         let notice = |text| (Vec::new(), Some(text));
         let (rows, notice): (Vec<String>, _) = match self {
@@ -80,7 +80,7 @@ impl TeamReport {
             }
             Self::List(teams) => {
                 let twins: Vec<String> = teams.iter().flat_map(|team| &team.twins).map(ToString::to_string).collect();
-                let rows = teams.iter().flat_map(|team| overview(team, wording)).collect();
+                let rows = teams.iter().flat_map(|team| overview(team, destination)).collect();
                 (rows, (!twins.is_empty()).then(|| twins.join(". ")))
             }
             Self::Members(team) if team.role.is_none() => notice(format!("{}: {}", team.name, standing(team))),
@@ -134,7 +134,7 @@ impl TeamReport {
                 notice(format!("you removed {} from {team}{still}", name(person)))
             }
             // A script needs the local name to post there.
-            Self::PrivateRoomCreated { room, text } if hints == Hints::Shell && wording == Wording::Released => {
+            Self::PrivateRoomCreated { room, text } if hints == Hints::Shell && destination == Destination::Pipe => {
                 (vec![room.to_string()], Some(text.clone()))
             }
             Self::PrivateRoomCreated { text, .. }
@@ -269,19 +269,19 @@ pub fn standing(team: &Team) -> String {
     .to_owned()
 }
 
-fn overview(team: &Team, wording: Wording) -> impl Iterator<Item = String> {
+fn overview(team: &Team, destination: Destination) -> impl Iterator<Item = String> {
     let room = move |room: &RoomName| {
         let title = team.titles.get(room).map(|title| format!(" “{title}”")).unwrap_or_default();
         let mark = if team.archived.contains(room) { " (archived)" } else { "" };
         format!("  {room}{title}{mark}")
     };
     let heading = format!("{}: {}", team.name, standing(team));
-    let private_rooms = team.private_rooms.iter().map(move |private| private_room(team, private, wording));
+    let private_rooms = team.private_rooms.iter().map(move |private| private_room(team, private, destination));
     [heading].into_iter().chain(team.rooms.iter().map(room)).chain(private_rooms)
 }
 
 /// In a pipe, the row begins with the local name: this list is where scripts get it.
-fn private_room(team: &Team, private: &PrivateTeamRoom, wording: Wording) -> String {
+fn private_room(team: &Team, private: &PrivateTeamRoom, destination: Destination) -> String {
     let title = team.titles.get(&private.room).unwrap_or(&private.label);
     let sort = if private.is_group { "group message" } else { "private" };
     let people = if private.is_left {
@@ -291,10 +291,10 @@ fn private_room(team: &Team, private: &PrivateTeamRoom, wording: Wording) -> Str
     } else {
         names(&private.members)
     };
-    let name = match wording {
-        Wording::Released => format!("{} “{title}”", private.room),
-        Wording::Plain if private.is_group => title.clone(),
-        Wording::Plain => {
+    let name = match destination {
+        Destination::Pipe => format!("{} “{title}”", private.room),
+        Destination::Screen if private.is_group => title.clone(),
+        Destination::Screen => {
             let typed = lookup::name_to_type(team, private);
             if typed.label() == title.as_str() { typed.to_string() } else { format!("{typed} “{title}”") }
         }

@@ -23,8 +23,6 @@ pub struct TeamRooms {
     listed: BTreeSet<RoomName>,
     private: BTreeMap<RoomName, PrivateName>,
     clashes: BTreeMap<RoomName, Clash>,
-    /// Whether the node is of a release that has private rooms in a team.
-    can_create_private: bool,
 }
 
 /// What stands in for the local name of a private room or a group message, which ends in digits.
@@ -72,16 +70,11 @@ impl TeamRooms {
                 read_only_teams.push(team.name);
             }
         }
-        let can_create_private = node.capabilities().private_team_rooms;
-        Some(Self { titles, names, read_only_teams, listed, private, clashes, can_create_private })
+        Some(Self { titles, names, read_only_teams, listed, private, clashes })
     }
 
     pub fn clash(&self, open_room: &RoomName) -> Option<&Clash> {
         self.clashes.get(open_room)
-    }
-
-    pub(crate) fn can_create_private(&self) -> bool {
-        self.can_create_private
     }
 
     /// A room that has arrived since the teams were read is judged by its name.

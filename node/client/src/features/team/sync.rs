@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use distchat_node::{RoomInfo, RoomName, SyncState, Team, TeamEventKind, TeamStanding};
+use distchat_node::{Code, RoomInfo, RoomName, SyncState, Team, TeamEventKind, TeamStanding};
 use futures::future::try_join_all;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -164,7 +164,7 @@ pub async fn spread(node: &Client, action: &TeamAction, patience: Duration) -> R
     let may_be_heard = is_other_member_online(&team) || team.relay.is_some() || is_outside;
     let patience = if may_be_heard { patience } else { Duration::ZERO };
     let team = wait(node, name, patience).await?;
-    let warning = consequence(node, &team, action);
+    let warning = consequence(&team, action);
     Ok(warning.map(|text| TeamReport::Undelivered { team: team.name, text }))
 }
 
@@ -179,7 +179,7 @@ pub(crate) async fn is_unheard(node: &Client, name: &str) -> Result<bool, Proble
 async fn with_news(node: &Client, name: &str) -> Result<Option<Team>, Problem> {
     let team = match node.team(name.to_owned()).await {
         // The user has left a team that they were still joining, so it is gone from this profile.
-        Err(problem) if problem.code == "no-such-team" => return Ok(None),
+        Err(problem) if problem.code == Code::NoSuchTeam => return Ok(None),
         team => team?,
     };
     let has_just_left =
@@ -194,10 +194,10 @@ fn has_reached_others(team: &Team) -> bool {
 }
 
 /// Says what follows from a removal or an invitation that members have not got.
-fn consequence(node: &Client, team: &Team, action: &TeamAction) -> Option<String> {
+fn consequence(team: &Team, action: &TeamAction) -> Option<String> {
     let unaware = names(team.members.iter().filter(|member| member.is_unaware).map(|member| &member.person));
     let is_only_member = team.members.len() == 1;
-    let answers_mail = team.relay.is_some() && node.capabilities().joining_by_mail;
+    let answers_mail = team.relay.is_some();
     let text = match action {
         _ if action.removes() && !unaware.is_empty() => {
             let how = if has_reached_others(team) {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use distchat_node::{RoomName, TeamError, TwinRooms};
+use distchat_node::{Code, RoomName, TeamError, TwinRooms};
 
 use super::{TeamReport, team_of};
 use crate::features::private::secret;
@@ -19,7 +19,7 @@ pub struct Titles {
 }
 
 impl Titles {
-    /// Returns `None` if the node cannot tell, as one of an older release. Rooms then go by their names.
+    /// Returns `None` if the node cannot tell. Rooms then go by their names.
     pub(crate) async fn read(node: &Client) -> Option<Self> {
         let titles = node.team_titles().await.ok()?;
         Some(Self::new(&titles))
@@ -107,7 +107,10 @@ pub(super) fn unquoted(text: &str) -> String {
 pub(super) async fn rename(node: &Client, room: RoomName, title: Option<String>) -> Result<TeamReport, Problem> {
     let has_secret = |text: &str| secret::find(text).is_some() || secret::has_relay_address(text);
     if title.as_deref().is_some_and(has_secret) {
-        return Err(Problem::new("bad-label", "this looks like an invitation or a relay's address, not like a title"));
+        return Err(Problem::new(
+            Code::BadLabel,
+            "this looks like an invitation or a relay's address, not like a title",
+        ));
     }
     let team = node.team(team_of(&room)?).await?;
     let is_private = team.private_rooms.iter().any(|private| private.room == room);

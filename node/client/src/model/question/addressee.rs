@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use distchat_node::{AuthorId, Person, RoomName};
+use distchat_node::{AuthorId, Code, Person, RoomName};
 
 use super::Question;
 use crate::features::private::PrivateAction;
@@ -67,7 +67,7 @@ pub(crate) async fn check_last_name(
 ) -> Result<(), Problem> {
     let Some(last) = message.names.last().and_then(|name| RoomName::direct(name).ok()) else { return Ok(()) };
     match check(node, current, &last, &message.text).await {
-        Some(doubt) => Err(Problem::new("ambiguous-person", format!("{} Nothing was sent.", doubt.text))),
+        Some(doubt) => Err(Problem::new(Code::AmbiguousPerson, format!("{} Nothing was sent.", doubt.text))),
         None => Ok(()),
     }
 }
@@ -83,7 +83,7 @@ pub(crate) async fn about_group(
     let ask = |doubt: String| Question::new("who gets this?", doubt).holding(format!("/msg {first} {text}"));
     let everybody = match groups::colleagues(node, &group.names).await {
         Ok(everybody) => everybody,
-        Err(problem) if problem.code == "unknown-person" => {
+        Err(problem) if problem.code == Code::UnknownPerson => {
             let who = names(&fewer);
             let doubt =
                 format!("What follows the comma is no list of colleagues. Leave the comma out to write to {who}.");
@@ -111,7 +111,7 @@ fn offer_message(question: Question, readers: &[Person], text: &str) -> Result<Q
     let start: String = text.chars().take(PREVIEW_CHARS).collect();
     let text = text.to_owned();
     let command = if let [only] = &with[..] {
-        let to = RoomName::direct(only).map_err(|error| Problem::new("bad-room", error.to_string()))?;
+        let to = RoomName::direct(only).map_err(|error| Problem::new(Code::BadRoom, error.to_string()))?;
         Command::Private(PrivateAction::Message { to, is_marked: false, text })
     } else {
         Command::MessageGroup { with, text }

@@ -22,7 +22,7 @@ use crate::features::team::TeamAction;
 use crate::features::team::titles;
 use crate::features::{homes, nearby};
 use crate::model::command::Command;
-use crate::rpc::{Client, Problem};
+use crate::rpc::{Client, OrLog, Problem};
 
 /// How many held peers or moves a question names.
 const MAX_NAMED: usize = 3;
@@ -108,14 +108,14 @@ impl Alert {
     }
 }
 
-/// Returns all alerts for a user who is in the room `current`. A node of an older release has few.
+/// Returns all alerts for a user who is in the room `current`.
 pub async fn all(node: &Client, current: Option<&RoomName>) -> Vec<Alert> {
     let kept_out_alert = match current {
         Some(room) => nearby::kept_out(node, room).await.map(|text| kept_out(room, text)),
         None => None,
     };
     let mut held = BTreeMap::<RoomName, Vec<HeldPeer>>::new();
-    for peer in node.held_peers().await.unwrap_or_default() {
+    for peer in node.held_peers().await.or_log() {
         held.entry(peer.room.clone()).or_default().push(peer);
     }
     let mut alerts = of_moves(node).await;
@@ -143,7 +143,7 @@ pub async fn all(node: &Client, current: Option<&RoomName>) -> Vec<Alert> {
     if let Ok(Some(LinkState::Asking { name, host })) = node.link_state().await {
         alerts.push(link(&name, &host));
     }
-    let devices = node.devices().await.unwrap_or_default();
+    let devices = node.devices().await.or_log();
     alerts.extend(devices.iter().find(|device| device.kind == DeviceKind::Clone && device.online).map(of_clone));
     alerts.extend(private::retired(node).await.iter().map(|(contact, offered)| retirement(contact, offered)));
     alerts.extend(old_key::alerts(node, current).await);

@@ -16,7 +16,6 @@ pub struct PublicJoin {
     team_room: Option<RoomName>,
     /// The team's room that has this name or title already.
     existing: Option<RoomName>,
-    can_be_private_in_team: bool,
 }
 
 impl PublicJoin {
@@ -33,12 +32,12 @@ impl PublicJoin {
         let team_room = if teams.is_read_only(team) { None } else { RoomName::parse_local(&name).ok() };
         let named = team_room.as_ref().filter(|name| open.contains(name) || teams.names().contains(name));
         let existing = named.or_else(|| teams.titles.find(room.as_str())).cloned();
-        let can_be_private_in_team = team_room.is_some() && teams.can_create_private();
-        Some(Self { room: room.clone(), team_room, existing, can_be_private_in_team })
+        Some(Self { room: room.clone(), team_room, existing })
     }
 
     /// Asks who can read the room. The first answer creates it in the team, if that is possible.
     pub fn question(self) -> Question {
+        let has_team_room = self.team_room.is_some();
         let room = self.room;
         let mut question = Question::new("new room", format!("Who can read {room}?"));
         if let Some(target) = self.team_room {
@@ -52,11 +51,9 @@ impl PublicJoin {
                 yes: false,
             };
             question = question.answer(label, create(false).into());
-            if self.can_be_private_in_team {
-                question = question.answer("only people I choose: create a private room", create(true).into());
-            }
+            question = question.answer("only people I choose: create a private room", create(true).into());
         }
-        if !self.can_be_private_in_team {
+        if !has_team_room {
             let create_private = PrivateAction::Create(room.clone(), None, None);
             question = question.answer("only people I invite: create a private room", create_private.into());
         }

@@ -9,7 +9,6 @@ use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
 use tokio::time::Instant;
 
-use super::inbox::count_unread;
 use crate::rpc::Client;
 
 /// How many rooms are counted in one round.
@@ -120,6 +119,6 @@ impl Counts {
 
 /// A count is only a convenience, so a failure is not reported. A room that is closed is counted when it opens again.
 async fn count(node: Client, room: RoomName) -> Option<(RoomName, Unread)> {
-    let unread = count_unread(&node, room.clone()).await.ok()?;
+    let unread = node.folded_unread(room.clone()).await.ok()?;
     Some((room, unread))
 }

@@ -8,7 +8,7 @@ pub mod inbox;
 mod teams;
 mod watched;
 
-use distchat_node::{Change, Event, RoomName, Update};
+use distchat_node::{Change, RoomName, Update};
 
 use self::counts::Counts;
 pub use self::counts::UnreadCount;
@@ -85,7 +85,7 @@ impl View {
     pub fn follow(&mut self, notification: &Notification) {
         self.teams.follow(notification);
         match notification {
-            Notification::Back | Notification::Update(Update::Event(Event::Lagged { .. })) => {
+            Notification::Back | Notification::Update(Update::Lagged { .. }) => {
                 self.counts.invalidate_all();
                 self.alerts.invalidate();
             }
@@ -121,9 +121,7 @@ pub fn counted_room(update: &Update) -> Option<&RoomName> {
     match update {
         // A reaction or a receipt changes no count. A deletion does, and so does an edit that adds a mention.
         Update::Line { change: Change::Changed(line), .. } if !line.body.is_deleted() && !line.edited => None,
-        Update::Line { room, .. } | Update::Replaced { room, .. } | Update::Event(Event::Room { room, .. }) => {
-            Some(room)
-        }
+        Update::Line { room, .. } | Update::Replaced { room, .. } | Update::Room { room, .. } => Some(room),
         Update::State(change) => change.room(),
         _ => None,
     }

@@ -1,6 +1,6 @@
 //! Keeps a chat's copy of [`TeamRooms`] current.
 
-use distchat_node::{Event, Update};
+use distchat_node::Update;
 
 use super::Watched;
 use crate::features::team::rooms::TeamRooms;
@@ -20,7 +20,7 @@ impl TeamWatcher {
     pub fn follow(&mut self, notification: &Notification) {
         let may_have_changed = matches!(
             notification,
-            Notification::Back | Notification::Update(Update::Team { .. } | Update::Event(Event::Lagged { .. }))
+            Notification::Back | Notification::Update(Update::Team { .. } | Update::Lagged { .. })
         );
         if may_have_changed {
             self.rooms.poll();

@@ -1,9 +1,9 @@
 //! Formats reports as JSON for programs, one object a line.
 
 use distchat_node::{
-    AuthorId, BotName, Concern, Counters, Event, Fingerprint, FingerprintInfo, Form, Imported, Key, Line, Member,
-    Message, MessageId, Multiaddr, NotifyLevel, Page, PeerInfo, Person, Reaction, Remembered, Revision, RoomInfo,
-    RoomName, RoomState, RoomTopic,
+    AuthorId, BotName, Concern, Counters, Fingerprint, FingerprintInfo, Imported, Key, Line, Member, MessageId,
+    Multiaddr, NotifyLevel, Page, PeerInfo, Person, Reaction, Remembered, Revision, RoomInfo, RoomName, RoomState,
+    RoomTopic, Update,
 };
 use serde::Serialize;
 
@@ -12,8 +12,10 @@ use crate::execute::slash::{COMMANDS, Slash};
 use crate::features::files::deposit;
 use crate::features::files::export::ExportSummary;
 use crate::features::files::report::FileReport;
+use crate::features::private::secret;
 use crate::model::report::{self, BackupReport, OutputLine, Report, Row};
 use crate::output::text::{notice, route};
+use crate::rpc::Problem;
 use crate::rpc::{HistoryProblem, VerifiedRoom};
 
 #[derive(Serialize)]
@@ -64,9 +66,6 @@ enum Object<'a> {
         /// The id of the message reacted to.
         to: MessageId,
         emoji: &'a str,
-        /// Whether `emoji` is only the last of several. The next object has them all.
-        #[serde(skip_serializing_if = "std::ops::Not::not")]
-        partial: bool,
     },
     Topic {
         room: &'a RoomName,
@@ -274,26 +273,25 @@ struct ImportedObject<'a> {
 }
 
 fn message<'a>(room: &'a RoomName, line: &Line) -> MessageObject<'a> {
-    let message = Message::from(line);
+    let form = match &line.quote {
+        Some(_) => Some("reply"),
+        None => line.body.is_action().then_some("action"),
+    };
     MessageObject {
         room,
-        id: message.id,
-        author: message.author,
-        nick: message.nick,
-        seq: message.seq,
-        time: clock::rfc3339(message.time.millis()),
-        text: message.text,
-        own: message.own,
-        late: message.late,
-        future: message.future,
+        id: line.key.id,
+        author: line.author,
+        nick: line.nick.clone(),
+        seq: line.seq,
+        time: time(line.key),
+        text: line.body.flat_text().into_owned(),
+        own: line.own,
+        late: line.late,
+        future: line.future,
         bot: line.bot.clone(),
-        form: match message.form {
-            Form::Text => None,
-            Form::Action => Some("action"),
-            Form::Reply(_) => Some("reply"),
-        },
-        reply_to: if let Form::Reply(to) = message.form { Some(to.id) } else { None },
-        delay_ms: message.delay.map(|delay| u64::try_from(delay.as_millis()).unwrap_or(u64::MAX)),
+        form,
+        reply_to: line.quote.as_ref().map(|quote| quote.key.id),
+        delay_ms: line.delay.map(|delay| u64::try_from(delay.as_millis()).unwrap_or(u64::MAX)),
         edited: line.edited,
         deleted: line.body.is_deleted(),
         pinned: line.pinned,
@@ -326,6 +324,14 @@ fn encode(object: &impl Serialize) -> OutputLine {
     OutputLine::Data(
         text.unwrap_or_else(|_| r#"{"event":"error","code":"json","message":"not representable"}"#.to_owned()),
     )
+}
+
+/// Returns the line for a problem that ends the program.
+pub fn error_line(problem: &Problem) -> String {
+    let message = &secret::hide(&problem.message);
+    let (OutputLine::Data(line) | OutputLine::Notice(line)) =
+        encode(&Object::Error { code: problem.code.as_str(), message });
+    line + "\n"
 }
 
 /// Formats a report as JSON for stdout. What is only for people goes to stderr.
@@ -427,7 +433,7 @@ pub(crate) fn render(report: &Report) -> Vec<OutputLine> {
         Report::Unread { room, from } => Object::Unread { room, id: from.id },
         Report::Notify { room, level } => Object::Notify { room, level: *level },
         Report::Found(found) => Object::Found {
-            messages: found.hits.iter().map(|hit| message(&hit.room, &hit.message.clone().into())).collect(),
+            messages: found.hits.iter().map(|hit| message(&hit.room, &hit.message)).collect(),
             indexed: found.indexing.map(|indexing| [indexing.done, indexing.of]),
         },
         Report::Members { room, members } => Object::Members { room, members: members.iter().map(member).collect() },
@@ -444,7 +450,7 @@ pub(crate) fn render(report: &Report) -> Vec<OutputLine> {
         Report::Notice(text) => return vec![notice(text)],
         // `/trace` is refused where the output is JSON.
         Report::Trace { .. } => return Vec::new(),
-        Report::Error { code, message } => Object::Error { code, message },
+        Report::Error { code, message } => Object::Error { code: code.as_str(), message },
     };
     vec![encode(&object)]
 }
@@ -458,9 +464,9 @@ pub(crate) fn optional(report: &Report) -> Option<Vec<OutputLine>> {
     }
     let Report::Event(event) = report else { return None };
     let object = match *event {
-        Event::Named { ref room, author, from, ref nick } => Object::Nick { room, author, time: time(from), nick },
-        Event::Reacted { ref room, ref reaction } => return Some(render_reaction(room, reaction)),
-        Event::Topic { ref room, topic: RoomTopic { key, author, ref text } } => {
+        Update::Named { ref room, author, from, ref nick } => Object::Nick { room, author, time: time(from), nick },
+        Update::Reacted { ref room, ref reaction } => return Some(render_reaction(room, reaction)),
+        Update::Topic { ref room, topic: RoomTopic { key, author, ref text } } => {
             Object::Topic { room, author, time: time(key), text }
         }
         _ => return None,
@@ -468,37 +474,31 @@ pub(crate) fn optional(report: &Report) -> Option<Vec<OutputLine>> {
     Some(vec![encode(&object)])
 }
 
-/// Scripts for release 0.6 wait for one emoji, and those for 0.7 read the whole list. So several emoji give two objects.
 fn render_reaction(room: &RoomName, reaction: &Reaction) -> Vec<OutputLine> {
-    let Reaction { key, author, to, .. } = *reaction;
-    let object = |emoji, partial| Object::Reaction { room, author, time: time(key), to: to.id, emoji, partial };
-    let whole = encode(&object(&reaction.emoji, false));
-    match reaction.last_of_several() {
-        Some(last) => vec![encode(&object(last, true)), whole],
-        None => vec![whole],
-    }
+    let Reaction { key, author, to, ref emoji } = *reaction;
+    vec![encode(&Object::Reaction { room, author, time: time(key), to: to.id, emoji })]
 }
 
 /// Formats an event. Returns `None` for events that programs are not told about.
-fn render_event(event: &Event) -> Option<OutputLine> {
+fn render_event(event: &Update) -> Option<OutputLine> {
     let object = match *event {
-        // Messages come as lines. The others are for programs that ask for them: see `optional`.
-        Event::Message { .. } | Event::Named { .. } | Event::Reacted { .. } | Event::Topic { .. } => return None,
-        Event::Room { ref room, messages, fingerprint, state } => Object::Room { room, messages, fingerprint, state },
-        Event::Receipt { ref room, author, through } => Object::Receipt { room, author, through: through.id },
-        Event::Peer { peer_id, author, connected, ref address } => {
+        Update::Room { ref room, messages, fingerprint, state } => Object::Room { room, messages, fingerprint, state },
+        Update::Receipt { ref room, author, through } => Object::Receipt { room, author, through: through.id },
+        Update::Peer { peer_id, author, connected, ref address } => {
             let state = if connected { "connected" } else { "disconnected" };
             Object::Peer { peer_id: peer_id.to_string(), author, state, address }
         }
-        Event::Synced { ref room, peer_id, received, sent, fingerprint } => {
+        Update::Synced { ref room, peer_id, received, sent, fingerprint } => {
             Object::Synced { room, peer_id: peer_id.to_string(), received, sent, fingerprint }
         }
-        Event::ClockOff { offset_ms } => Object::Error { code: "clock-off", message: &report::clock_off(offset_ms) },
-        Event::Forked { ref room, author } => {
+        Update::ClockOff { offset_ms } => Object::Error { code: "clock-off", message: &report::clock_off(offset_ms) },
+        Update::Forked { ref room, author } => {
             Object::Error { code: "forked", message: &report::forked(room, &author.to_string()) }
         }
-        Event::Lagged { missed } => Object::Error { code: "lagged", message: &report::lagged(missed) },
-        Event::Warning { ref code, ref message } => Object::Error { code, message },
+        Update::Lagged { missed } => Object::Error { code: "lagged", message: &report::lagged(missed) },
+        Update::Warning { ref code, ref message } => Object::Error { code, message },
+        // Names, reactions and topics are for programs that ask for them: see `optional`.
+        _ => return None,
     };
     Some(encode(&object))
 }

@@ -1,4 +1,4 @@
-use distchat_node::RoomState;
+use distchat_node::{Code, RoomState};
 use distchat_samples::{author, fingerprint, peer_id, room_name};
 use serde_json::{Value, json};
 
@@ -28,11 +28,11 @@ fn events_have_the_documented_fields() {
     let hex = "03".repeat(32);
     let mut expect = message_value();
     expect["event"] = json!("message");
-    let message = distchat_samples::message(5, "ann", "hello");
-    check(Report::Added { room: room.clone(), line: Line::from(message).into() }, expect);
-    let through = distchat_samples::message(5, "ann", "hello").key;
+    let message = distchat_samples::line(5, "ann", "hello");
+    check(Report::Added { room: room.clone(), line: message.into() }, expect);
+    let through = distchat_samples::line(5, "ann", "hello").key;
     check(
-        Report::Event(Event::Receipt { room: room.clone(), author: author(7), through }),
+        Report::Event(Update::Receipt { room: room.clone(), author: author(7), through }),
         json!({"event": "receipt", "room": "general", "author": author(7).to_string(),
                    "through": through.id.to_string()}),
     );
@@ -46,31 +46,31 @@ fn events_have_the_documented_fields() {
         (RoomState::Left, "left"),
     ] {
         check(
-            Report::Event(Event::Room { room: room.clone(), messages, fingerprint, state }),
+            Report::Event(Update::Room { room: room.clone(), messages, fingerprint, state }),
             json!({"event": "room", "room": "general", "messages": 9, "fingerprint": hex, "state": word}),
         );
     }
     let peer_id = peer_id(1);
     for (author, connected, word) in [(None, true, "connected"), (Some(author(7)), false, "disconnected")] {
         check(
-            Report::Event(Event::Peer { peer_id, author, connected, address: address.clone() }),
+            Report::Event(Update::Peer { peer_id, author, connected, address: address.clone() }),
             json!({"event": "peer", "peer_id": peer_id.to_string(), "author": author.map(|a| a.to_string()),
                        "state": word, "address": "/ip4/127.0.0.1/tcp/1"}),
         );
     }
     check(
-        Report::Event(Event::Synced { room: room.clone(), peer_id, received: 2, sent: 1, fingerprint }),
+        Report::Event(Update::Synced { room: room.clone(), peer_id, received: 2, sent: 1, fingerprint }),
         json!({"event": "synced", "room": "general", "peer_id": peer_id.to_string(), "received": 2, "sent": 1,
                    "fingerprint": hex}),
     );
     check(
-        Report::Event(Event::Warning { code: "mdns".into(), message: "off".to_owned() }),
+        Report::Event(Update::Warning { code: "mdns".into(), message: "off".to_owned() }),
         json!({"event": "error", "code": "mdns", "message": "off"}),
     );
     for (event, code) in [
-        (Event::ClockOff { offset_ms: -40_000 }, "clock-off"),
-        (Event::Forked { room, author: author(7) }, "forked"),
-        (Event::Lagged { missed: 7 }, "lagged"),
+        (Update::ClockOff { offset_ms: -40_000 }, "clock-off"),
+        (Update::Forked { room, author: author(7) }, "forked"),
+        (Update::Lagged { missed: 7 }, "lagged"),
     ] {
         let Some(OutputLine::Data(text)) = render_event(&event) else { panic!("{event:?}") };
         assert!(text.starts_with(&format!("{{\"event\":\"error\",\"code\":\"{code}\",\"message\":\"")), "{text}");
@@ -92,13 +92,9 @@ fn answers_have_the_documented_fields() {
         json!({"event": "ready", "author": "07".repeat(32), "peer_id": peer_id.to_string(), "name": "n1",
                    "listen": ["/ip4/127.0.0.1/tcp/1"]}),
     );
-    let messages = [distchat_samples::message(5, "ann", "hello")];
+    let messages = [distchat_samples::line(5, "ann", "hello")];
     check(
-        Report::Lines {
-            room: room.clone(),
-            page: distchat_node::Page::Newest(50),
-            lines: messages.iter().cloned().map(Line::from).collect(),
-        },
+        Report::Lines { room: room.clone(), page: distchat_node::Page::Newest(50), lines: messages.to_vec() },
         json!({"event": "history", "room": "general", "messages": [message_value()]}),
     );
     check(
@@ -135,7 +131,7 @@ fn answers_have_the_documented_fields() {
         json!({"event": "room", "room": "general", "messages": 9, "fingerprint": "03".repeat(32), "state": "open"}),
     );
     check(
-        Report::Error { code: "too-long".into(), message: "cut \"it\"".to_owned() },
+        Report::Error { code: Code::TooLong, message: "cut \"it\"".to_owned() },
         json!({"event": "error", "code": "too-long", "message": "cut \"it\""}),
     );
 }
@@ -143,8 +139,8 @@ fn answers_have_the_documented_fields() {
 #[test]
 fn json_is_safe_for_terminals() {
     let nasty = "\u{1b}[2J\r\n\u{9b}\u{202e}\u{200b}\u{2028}";
-    let message = distchat_samples::message(1, nasty, nasty);
-    let lines = render(&Report::Added { room: room_name("general"), line: Line::from(message).into() });
+    let message = distchat_samples::line(1, nasty, nasty);
+    let lines = render(&Report::Added { room: room_name("general"), line: message.into() });
     let [OutputLine::Data(text)] = lines.as_slice() else { panic!("{lines:?}") };
     assert_eq!(*escape::visible(text), **text);
     let value: Value = serde_json::from_str(text).unwrap();

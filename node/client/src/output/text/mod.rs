@@ -1,7 +1,6 @@
 //! Formats reports as plain lines for people: for a program behind a pipe, and for commands in the chat.
 
 mod fold;
-mod help;
 pub mod inbox;
 mod network;
 mod printed;
@@ -12,18 +11,18 @@ mod usage;
 use std::collections::{BTreeSet, HashMap};
 
 use distchat_node::{
-    AuthorId, ByteSize, Counters, Event, FarPeer, Found, Imported, Key, Line, Member, Page, PeerId, PeerInfo, Revision,
-    RoomName, RoomState, Trace,
+    AuthorId, ByteSize, Counters, FarPeer, Found, Imported, Key, Line, Member, Page, PeerId, PeerInfo, Revision,
+    RoomName, RoomState, Trace, Update,
 };
 
 use self::fold::{FutureLines, RecentlyShown};
 use self::printed::PrintedTexts;
 use crate::base::clock::{self, Clock};
+use crate::base::destination::Destination;
 use crate::base::escape::visible;
 use crate::base::hints::Hints;
 use crate::base::names::{attributed, name, without_brackets};
 use crate::base::plural::count;
-use crate::base::wording::Wording;
 use crate::execute::slash::COMMANDS;
 use crate::features::team::rooms::TeamRooms;
 use crate::model::report::{self, BackupReport, OutputLine, Report, Row};
@@ -37,7 +36,7 @@ const RECENT_MS: u64 = 60_000;
 /// Formats reports as lines, and remembers what it needs for later ones.
 pub struct TextView {
     clock: Clock,
-    pub(super) wording: Wording,
+    pub(super) destination: Destination,
     hints: Hints,
     /// How far this computer's clock is ahead of the others', as far as known.
     ahead_ms: i64,
@@ -61,7 +60,7 @@ impl TextView {
     pub fn new(clock: Clock) -> Self {
         Self {
             clock,
-            wording: Wording::Plain,
+            destination: Destination::Screen,
             hints: Hints::Slash,
             ahead_ms: 0,
             nicks: HashMap::new(),
@@ -82,7 +81,7 @@ impl TextView {
 
     /// Lets the teams' private rooms go by their titles from now on, except in a pipe.
     pub fn set_teams(&mut self, teams: TeamRooms) {
-        if self.wording == Wording::Plain {
+        if self.destination == Destination::Screen {
             self.teams = Some(Box::new(teams));
         }
     }
@@ -123,7 +122,7 @@ impl TextView {
     pub fn render(&mut self, report: &Report) -> Vec<OutputLine> {
         let mut lines = self.render_with_raw_notices(report);
         // Where a line has a user's text, `place` has named its room.
-        let notices_have_users_text = matches!(report, Report::Revised { .. } | Report::Event(Event::Topic { .. }));
+        let notices_have_users_text = matches!(report, Report::Revised { .. } | Report::Event(Update::Topic { .. }));
         for line in &mut lines {
             if let OutputLine::Notice(text) = line
                 && !notices_have_users_text
@@ -172,22 +171,19 @@ impl TextView {
                 lines.push(OutputLine::Data(self.dated(line)));
             }
             Report::Revised { room, revision } => self.revised(room, revision, &mut lines),
-            Report::Private(private) => lines.extend(with_notice(private.text_in(self.hints, self.wording))),
-            Report::Home(home) => lines.extend(with_notice(home.text(self.hints, self.wording))),
+            Report::Private(private) => lines.extend(with_notice(private.text(self.hints))),
+            Report::Home(home) => lines.extend(with_notice(home.text(self.hints))),
             Report::Hook(hook) => lines.extend(with_notice(hook.text())),
-            Report::Usage(rooms) => lines.extend(usage::rows(rooms, self.wording).into_iter().map(OutputLine::Data)),
+            Report::Usage(rooms) => lines.extend(usage::rows(rooms).into_iter().map(OutputLine::Data)),
             Report::Device(device) => lines.extend(with_notice(device.text(self.hints, &self.clock))),
-            Report::Team(team) => lines.extend(with_notice(team.text(self.hints, &self.clock, self.wording))),
+            Report::Team(team) => lines.extend(with_notice(team.text(self.hints, &self.clock, self.destination))),
             Report::File(file) => lines.extend(with_notice(file.text(&self.clock))),
             Report::Catalogue { rooms } if rooms.is_empty() => lines.push(notice("there are no rooms")),
-            Report::Catalogue { rooms } if self.wording == Wording::Plain => {
-                lines.extend(network::catalogue(rooms).iter().map(|line| OutputLine::Data(visible(line).into_owned())));
-            }
             Report::Catalogue { rooms } => {
-                lines.extend(rooms.iter().map(|row| OutputLine::Data(self::row(row, self.wording))))
+                lines.extend(network::catalogue(rooms, self.destination).iter().map(|line| data(line)));
             }
             Report::Imported { file, tally, rooms } => {
-                lines.extend(rooms.iter().map(|(room, counts)| OutputLine::Data(imported(room, counts, self.wording))));
+                lines.extend(rooms.iter().map(|(room, counts)| OutputLine::Data(imported(room, counts))));
                 if tally.damaged > 0 {
                     let places = count(tally.damaged, "place");
                     lines.push(notice(&format!("{file}: {places} cannot be read; the rest was imported")));
@@ -206,12 +202,10 @@ impl TextView {
                 let files = count(*files, "shared file");
                 lines.push(data(&format!("profile {profile} is saved in {file}: {size}, with {files}")));
             }
-            Report::Restored { backup: BackupReport { profile, files, .. }, author, directory } => {
-                let author = author.short();
+            Report::Restored { backup: BackupReport { files, .. }, directory, .. } => {
                 let place = directory.display();
                 let files = count(*files, "shared file");
-                let what = self.wording.pick("your backup".to_owned(), format!("profile {profile} of author {author}"));
-                lines.push(data(&format!("{what} is restored in {place}, with {files}")));
+                lines.push(data(&format!("your backup is restored in {place}, with {files}")));
             }
             Report::Damaged { problems } => {
                 lines.extend(problems.iter().map(|problem| error(&problem.message)));
@@ -253,7 +247,7 @@ impl TextView {
             Report::Lines { room, lines: asked, .. } => self.history(room, asked, &mut lines),
             Report::Fingerprint { room, info } => {
                 let room = visible(room.as_str());
-                let held = self.wording.messages(info.messages);
+                let held = count(info.messages, "message");
                 let missing = info.missing;
                 let full = info.fingerprint;
                 let start = info.fingerprint.grouped();
@@ -268,7 +262,7 @@ impl TextView {
                 if peers.is_empty() {
                     lines.push(notice("nobody is connected"));
                 }
-                if self.wording == Wording::Plain {
+                if self.destination == Destination::Screen {
                     // This is data, because a notice goes to stderr and could appear before the list of peers.
                     lines.extend(network::own_addresses(listen).as_deref().map(data));
                 } else {
@@ -302,10 +296,10 @@ impl TextView {
                     let is_current = current.as_ref() == Some(&info.name);
                     let mark = if is_current { '>' } else { ' ' };
                     let listed = Row { private_title: private_titles.get(&info.name).cloned(), ..Row::from(info) };
-                    if self.wording == Wording::Plain && !is_current && network::is_empty_conversation(&listed) {
+                    if !is_current && network::is_empty_conversation(&listed) {
                         continue;
                     }
-                    lines.push(OutputLine::Data(format!("{mark} {}", row(&listed, self.wording))));
+                    lines.push(data(&format!("{mark} {}", network::room(&listed, self.destination))));
                 }
             }
             Report::Switched(info) => {
@@ -315,11 +309,7 @@ impl TextView {
             Report::Back => lines.push(notice("reconnected")),
             Report::Missing { room, missing } => self.missing_count(room, *missing, &mut lines),
             Report::Help => {
-                lines.extend(
-                    COMMANDS
-                        .iter()
-                        .map(|slash| data(&format!("  {:16} {}", slash.usage, help::of(slash, self.wording)))),
-                );
+                lines.extend(COMMANDS.iter().map(|slash| data(&format!("  {:16} {}", slash.usage, slash.help))));
                 lines.push(data("  Anything else is a message; // at its start stands for a slash."));
             }
             Report::Question(question) => lines.extend(question.text.lines().map(notice)),
@@ -330,9 +320,7 @@ impl TextView {
     }
 
     fn verification(&self, verified: &VerifiedRoom, lines: &mut Vec<OutputLine>) {
-        let plain = if verified.problems.is_empty() { "all messages are intact" } else { "problems were found" };
-        let released = format!("{} of {} valid", verified.fine, Wording::Released.messages(verified.messages));
-        let verdict = self.wording.pick(plain, &released);
+        let verdict = if verified.problems.is_empty() { "all messages are intact" } else { "problems were found" };
         let room = visible(verified.room.as_str());
         let fingerprint = verified.fingerprint.grouped();
         lines.push(OutputLine::Data(format!("{room}: {verdict}, fingerprint {fingerprint}")));
@@ -367,12 +355,12 @@ impl TextView {
         // As in the transcript, the newest last.
         for hit in found.hits.iter().rev() {
             let room = visible(self.place(&hit.room));
-            let when = self.clock.date_time(hit.message.time.millis());
+            let when = self.clock.date_time(hit.message.key.time.millis());
             let nick = name(&hit.message.nick);
             let key = hit.message.author.short();
             let who = if nick == key { format!("<{key}>") } else { format!("<{nick} {key}>") };
-            let line = Line::from(hit.message.clone());
-            let said = attributed(&line, who, &visible(line.text()), self.wording);
+            let line = &hit.message;
+            let said = attributed(line, who, &visible(&line.display_text()), self.destination);
             lines.push(OutputLine::Data(format!("{room} [{when}] {said}")));
         }
         if let Some(indexing) = found.indexing {
@@ -397,10 +385,10 @@ impl TextView {
         }
     }
 
-    fn event(&mut self, event: &Event, lines: &mut Vec<OutputLine>) {
+    fn event(&mut self, event: &Update, lines: &mut Vec<OutputLine>) {
         match event {
-            Event::Room { room, state, .. } => self.room_event(room, state, lines),
-            Event::Peer { peer_id, author, connected: true, .. } => {
+            Update::Room { room, state, .. } => self.room_event(room, state, lines),
+            Update::Peer { peer_id, author, connected: true, .. } => {
                 // A peer that has not proven who it is may not even be a node of ours.
                 let Some(author) = author else { return };
                 let is_new = self.peers.insert(*peer_id, *author).is_none();
@@ -408,45 +396,41 @@ impl TextView {
                     lines.push(notice(&format!("{} connected", self.who(*author))));
                 }
             }
-            Event::Peer { peer_id, .. } => {
+            Update::Peer { peer_id, .. } => {
                 if let Some(author) = self.peers.remove(peer_id) {
                     lines.push(notice(&format!("{} disconnected", self.who(author))));
                 }
             }
-            Event::Named { author, from, nick, .. }
+            Update::Named { author, from, nick, .. }
                 if is_recent(*from) && self.nicks.get(author).is_some_and(|known| known != nick) =>
             {
                 lines.push(notice(&format!("{} is now {}", self.who(*author), name(nick))));
                 self.remember(*author, nick);
             }
-            Event::Topic { room, topic } if is_recent(topic.key) => {
+            Update::Topic { room, topic } if is_recent(topic.key) => {
                 let room = self.place(room);
                 lines.push(notice(&format!("{room}: {} {}", self.who(topic.author), report::topic(topic))));
             }
-            // Messages come as lines. A new name appears with the author's next message.
-            Event::Message { .. }
-            | Event::Named { .. }
-            | Event::Reacted { .. }
-            | Event::Receipt { .. }
-            | Event::Topic { .. }
-            | Event::Synced { received: 0, sent: 0, .. } => {}
-            Event::Synced { room, .. } if room.is_conversation() => {}
-            Event::Synced { room, peer_id, .. } => {
+            Update::Synced { received: 0, sent: 0, .. } => {}
+            Update::Synced { room, .. } if room.is_conversation() => {}
+            Update::Synced { room, peer_id, .. } => {
                 let who = match self.peers.get(peer_id) {
                     Some(author) => self.who(*author),
                     None => format!("computer {peer_id}"),
                 };
                 lines.push(notice(&format!("{room}: synced with {who}")));
             }
-            Event::ClockOff { offset_ms } => {
+            Update::ClockOff { offset_ms } => {
                 self.ahead_ms = *offset_ms;
                 lines.push(error(&report::clock_off(*offset_ms)));
             }
-            Event::Forked { room, author } => lines.push(notice(&report::forked(room, &self.who(*author)))),
-            Event::Lagged { missed } => lines.push(error(&report::lagged(*missed))),
+            Update::Forked { room, author } => lines.push(notice(&report::forked(room, &self.who(*author)))),
+            Update::Lagged { missed } => lines.push(error(&report::lagged(*missed))),
             // That a relay works again comes as a warning, but is no error.
-            Event::Warning { code, message } if code == "relay-back" => lines.push(notice(message)),
-            Event::Warning { message, .. } => lines.push(error(message)),
+            Update::Warning { code, message } if code == "relay-back" => lines.push(notice(message)),
+            Update::Warning { message, .. } => lines.push(error(message)),
+            // A new name appears with the author's next message.
+            _ => {}
         }
     }
 
@@ -541,7 +525,7 @@ impl TextView {
 
     /// Formats a line with its date, for readers who have no other context.
     pub fn dated(&self, line: &Line) -> String {
-        format!("[{}] {}", self.clock.date_time(line.key.time.millis()), author_and_text(line, self.wording))
+        format!("[{}] {}", self.clock.date_time(line.key.time.millis()), author_and_text(line, self.destination))
     }
 
     fn timed(&self, room: &RoomName, line: &Line) -> OutputLine {
@@ -551,7 +535,7 @@ impl TextView {
         } else {
             String::new()
         };
-        OutputLine::Data([&room, "[", &time, "] ", &author_and_text(line, self.wording)].concat())
+        OutputLine::Data([&room, "[", &time, "] ", &author_and_text(line, self.destination)].concat())
     }
 
     fn remember(&mut self, author: AuthorId, nick: &str) {
@@ -572,13 +556,15 @@ impl TextView {
     }
 
     fn peer(&self, peer: &PeerInfo, far: &[FarPeer]) -> String {
-        let unknown = self.wording.pick("unknown computer", "unknown peer");
-        let who = peer.author.map_or_else(|| unknown.to_owned(), |author| self.who(author));
+        let who = peer.author.map_or_else(|| "unknown computer".to_owned(), |author| self.who(author));
         let rooms: Vec<&str> = peer.rooms.iter().map(RoomName::as_str).collect();
         let rooms = if rooms.is_empty() { "none of your open rooms".to_owned() } else { rooms.join(", ") };
         let clock = peer.clock_offset_ms.map(|offset| format!(", clock {offset:+} ms")).unwrap_or_default();
         let route = route::describe(peer, far).map(|route| format!(", {route}")).unwrap_or_default();
-        let address = self.wording.pick(network::host(&peer.address), peer.address.to_string());
+        let address = match self.destination {
+            Destination::Screen => network::host(&peer.address),
+            Destination::Pipe => peer.address.to_string(),
+        };
         format!("{who} at {address}, in {rooms}{clock}{route}")
     }
 }
@@ -589,14 +575,14 @@ fn is_recent(key: Key) -> bool {
     key.time.millis().abs_diff(clock::now_millis()) < RECENT_MS
 }
 
-fn author_and_text(line: &Line, wording: Wording) -> String {
+fn author_and_text(line: &Line, destination: Destination) -> String {
     let mut nick = without_brackets(&line.nick);
     if line.nick_shared {
         nick = format!("{nick} {}", line.author.short());
     }
     let who = if line.body.is_action() { ["* ", &nick].concat() } else { ["<", &nick, ">"].concat() };
-    let said = attributed(line, who, &visible(&line.display_text()), wording);
-    [said, marks(line, wording)].concat()
+    let said = attributed(line, who, &visible(&line.display_text()), destination);
+    [said, marks(line, destination)].concat()
 }
 
 /// Returns what stands between two lines that were written in different rooms.
@@ -613,11 +599,15 @@ pub fn divider(before: Option<&RoomName>, after: Option<&RoomName>) -> Option<St
 }
 
 /// Returns what stands after the text of a line.
-pub fn marks(line: &Line, wording: Wording) -> String {
+pub fn marks(line: &Line, destination: Destination) -> String {
+    let retired_mark = match destination {
+        Destination::Screen => " (sent with a replaced key)",
+        Destination::Pipe => " (by a retired key)",
+    };
     [
         (line.edited, " (edited)"),
         (line.pinned, " (pinned)"),
-        (line.retired, wording.pick(" (sent with a replaced key)", " (by a retired key)")),
+        (line.retired, retired_mark),
         (line.after_removal, " (no longer a member)"),
         (line.exposed, " (removed members can read this)"),
     ]
@@ -643,22 +633,9 @@ fn error(text: &str) -> OutputLine {
     OutputLine::Notice(format!("* error: {}", visible(text)))
 }
 
-fn row(row: &Row, wording: Wording) -> String {
-    if wording == Wording::Plain {
-        return visible(&network::room(row)).into_owned();
-    }
-    let name = match (&row.room, &row.topic) {
-        (Some(name), _) => visible(name.as_str()).into_owned(),
-        (None, topic) => format!("(unknown room {})", topic.as_deref().unwrap_or_default()),
-    };
-    let peers = count(row.peers as u64, "peer");
-    format!("{name}: {}, {peers}, {}", count(row.messages, "message"), row.state)
-}
-
-fn imported(room: &RoomName, imported: &Imported, wording: Wording) -> String {
-    // The numbers include reactions, edits and changes of name. They would puzzle people, so only a pipe gets them.
-    let released = format!("{} new, {} known", imported.new, imported.known);
-    let result = wording.pick(if imported.new > 0 { "imported" } else { "nothing new" }, &released);
+fn imported(room: &RoomName, imported: &Imported) -> String {
+    // The numbers would puzzle people, since they include reactions, edits and changes of name.
+    let result = if imported.new > 0 { "imported" } else { "nothing new" };
     let mut line = format!("{}: {result}", visible(room.as_str()));
     for (number, what) in [
         (imported.unvouched, "that cannot be verified"),

@@ -5,15 +5,16 @@ use std::net::{IpAddr, SocketAddr};
 use distchat_node::{Multiaddr, RoomName};
 use libp2p::multiaddr::Protocol;
 
+use crate::base::destination::Destination;
 use crate::base::plural::count;
 use crate::model::report::Row;
 
 const OTHER_ROOMS: &str = "others are online in rooms that you are not in";
 
 /// Lists rooms. Those whose names the user does not know share one line.
-pub(super) fn catalogue(rows: &[Row]) -> Vec<String> {
+pub(super) fn catalogue(rows: &[Row], destination: Destination) -> Vec<String> {
     let listed = rows.iter().filter(|row| row.room.is_some() && !is_empty_conversation(row));
-    let mut lines: Vec<String> = listed.map(room).collect();
+    let mut lines: Vec<String> = listed.map(|row| room(row, destination)).collect();
     if rows.iter().any(|row| row.room.is_none()) {
         lines.push(OTHER_ROOMS.to_owned());
     }
@@ -27,7 +28,7 @@ pub(super) fn is_empty_conversation(row: &Row) -> bool {
 
 /// Describes a room. People would take the states "open" and "closed" for who may enter, so these are left out,
 /// and the kind of room is named.
-pub(super) fn room(row: &Row) -> String {
+pub(super) fn room(row: &Row, destination: Destination) -> String {
     let Some(name) = &row.room else { return OTHER_ROOMS.to_owned() };
     let readers = match name.team() {
         Some(_) if row.private_title.is_some() => "private",
@@ -38,7 +39,9 @@ pub(super) fn room(row: &Row) -> String {
     };
     let trouble = if ["open", "closed"].contains(&row.state) { String::new() } else { format!(", {}", row.state) };
     let others = if row.peers == 0 { "nobody else".to_owned() } else { count(row.peers as u64, "other") };
-    let name = row.private_title.clone().unwrap_or_else(|| name.to_string());
+    // A script needs the local name.
+    let title = row.private_title.clone().filter(|_| destination == Destination::Screen);
+    let name = title.unwrap_or_else(|| name.to_string());
     format!("{name}: {}, {others} online, {readers}{trouble}", count(row.messages, "message"))
 }
 

@@ -1,11 +1,11 @@
 use std::collections::BTreeMap;
 
-use distchat_samples::{NOON, author, fingerprint, message, peer_id, room_name};
+use distchat_samples::{NOON, author, fingerprint, line, peer_id, room_name};
 
 use super::*;
 
 fn view() -> TextView {
-    TextView { wording: Wording::Released, ..TextView::new(Clock::utc()) }
+    TextView { destination: Destination::Pipe, ..TextView::new(Clock::utc()) }
 }
 
 /// Returns the lines of a report: those for stdout as they are, notices after `| `.
@@ -21,34 +21,34 @@ fn texts(lines: Vec<OutputLine>) -> Vec<String> {
     lines.into_iter().map(text).collect()
 }
 
-fn arrives(view: &mut TextView, room: &str, message: distchat_node::Message) -> Vec<String> {
-    shown(view, Report::Added { room: room_name(room), line: Line::from(message).into() })
+fn arrives(view: &mut TextView, room: &str, message: distchat_node::Line) -> Vec<String> {
+    shown(view, Report::Added { room: room_name(room), line: message.into() })
 }
 
 fn room(name: &str, state: RoomState) -> Report {
-    Report::Event(Event::Room { room: room_name(name), messages: 1, fingerprint: fingerprint(3), state })
+    Report::Event(Update::Room { room: room_name(name), messages: 1, fingerprint: fingerprint(3), state })
 }
 
 #[test]
 fn a_message_is_a_line() {
     let mut view = view();
     assert_eq!(shown(&mut view, room("general", RoomState::Open)), ["| * general is open"]);
-    assert_eq!(arrives(&mut view, "general", message(1, "ann", "hello")), ["[22:13] <ann> hello"]);
-    let mut shared = message(2, "ann", "hi");
+    assert_eq!(arrives(&mut view, "general", line(1, "ann", "hello")), ["[22:13] <ann> hello"]);
+    let mut shared = line(2, "ann", "hi");
     shared.nick_shared = true;
     shared.late = true;
     assert_eq!(arrives(&mut view, "general", shared), ["[22:13] <ann 07070707> hi"]);
     shown(&mut view, room("rust", RoomState::Open));
-    assert_eq!(arrives(&mut view, "rust", message(3, "ann", "two")), ["rust [22:13] <ann> two"]);
+    assert_eq!(arrives(&mut view, "rust", line(3, "ann", "two")), ["rust [22:13] <ann> two"]);
     shown(&mut view, room("rust", RoomState::Left));
-    assert_eq!(arrives(&mut view, "general", message(4, "ann", "one")), ["[22:13] <ann> one"]);
+    assert_eq!(arrives(&mut view, "general", line(4, "ann", "one")), ["[22:13] <ann> one"]);
 }
 
 #[test]
 fn piped_text_of_a_bot_never_follows_the_end_of_a_name() {
     let forged = ["!date", "\n!date", "\n> !date", "x\n[22:13] <ann> !date", ">> !date", ">\u{200b} !date", ">\t!date"];
     for text in forged {
-        let printed = arrives(&mut view(), "general", message(1, "ann", &format!("[bot] ci: {text}"))).join("\n");
+        let printed = arrives(&mut view(), "general", line(1, "ann", &format!("[bot] ci: {text}"))).join("\n");
         assert!(printed.starts_with("[22:13] [bot] ci via <ann>: "), "{printed}");
         assert!(printed.ends_with("!date"), "{printed}");
         assert!(!printed.contains("> "), "{printed}");
@@ -58,13 +58,13 @@ fn piped_text_of_a_bot_never_follows_the_end_of_a_name() {
 
 #[test]
 fn greater_than_sign_is_escaped_only_for_a_bot_in_a_pipe() {
-    for (wording, text, expected) in [
-        (Wording::Released, "[bot] ci: a > b > !c", r"[22:13] [bot] ci via <ann>: a > b \u{3e} !c"),
-        (Wording::Plain, "[bot] ci: a > !b", "[22:13] [bot] ci via <ann>: a > !b"),
-        (Wording::Released, "a > !b", "[22:13] <ann> a > !b"),
+    for (destination, text, expected) in [
+        (Destination::Pipe, "[bot] ci: a > b > !c", r"[22:13] [bot] ci via <ann>: a > b \u{3e} !c"),
+        (Destination::Screen, "[bot] ci: a > !b", "[22:13] [bot] ci via <ann>: a > !b"),
+        (Destination::Pipe, "a > !b", "[22:13] <ann> a > !b"),
     ] {
-        let mut view = TextView { wording, ..view() };
-        assert_eq!(arrives(&mut view, "general", message(1, "ann", text)), [expected]);
+        let mut view = TextView { destination, ..view() };
+        assert_eq!(arrives(&mut view, "general", line(1, "ann", text)), [expected]);
     }
 }
 
@@ -73,17 +73,17 @@ fn all_output_is_escaped() {
     let nasty = "\u{1b}[31m\r\u{202e}";
     let safe = "␛[31m␍\\u{202e}";
     let mut view = view();
-    let line = format!("[22:13] <{safe}> {safe}");
-    assert_eq!(arrives(&mut view, "general", message(1, nasty, nasty)), [line.as_str()]);
+    let printed = format!("[22:13] <{safe}> {safe}");
+    assert_eq!(arrives(&mut view, "general", line(1, nasty, nasty)), [printed]);
     for given in [
-        Report::Error { code: "x".into(), message: nasty.to_owned() },
+        Report::Error { code: distchat_node::Code::Failed, message: nasty.to_owned() },
         Report::Notice(nasty.to_owned()),
-        Report::Event(Event::Warning { code: "x".into(), message: nasty.to_owned() }),
+        Report::Event(Update::Warning { code: "x".into(), message: nasty.to_owned() }),
     ] {
         let lines = shown(&mut view, given);
         assert!(lines.len() == 1 && lines[0].ends_with(safe), "{lines:?}");
     }
-    let joined = Event::Peer {
+    let joined = Update::Peer {
         peer_id: peer_id(1),
         author: Some(author(7)),
         connected: true,
@@ -98,7 +98,7 @@ fn all_output_is_escaped() {
 #[test]
 fn future_dated_messages_are_folded_until_due() {
     let mut view = view();
-    let mut spam = message(5, "mallory", "spam");
+    let mut spam = line(5, "mallory", "spam");
     spam.future = true;
     assert!(!view.needs_tick());
     assert!(arrives(&mut view, "general", spam.clone()).is_empty());
@@ -110,7 +110,7 @@ fn future_dated_messages_are_folded_until_due() {
     assert!(!view.needs_tick());
     spam.future = false;
     assert!(arrives(&mut view, "general", spam).is_empty(), "shown once");
-    let mut own = message(6, "me", "sent ahead of time");
+    let mut own = line(6, "me", "sent ahead of time");
     own.future = true;
     own.own = true;
     assert_eq!(arrives(&mut view, "general", own), ["[22:13] <me> sent ahead of time"]);
@@ -119,17 +119,17 @@ fn future_dated_messages_are_folded_until_due() {
 #[test]
 fn only_requested_history_is_shown_again() {
     let mut view = view();
-    let messages = [message(1, "ann", "one"), message(2, "ann", "two")];
+    let messages = [line(1, "ann", "one"), line(2, "ann", "two")];
     let history = || Report::Lines {
         room: room_name("general"),
         page: distchat_node::Page::Newest(50),
-        lines: messages.iter().cloned().map(Line::from).collect(),
+        lines: messages.to_vec(),
     };
-    arrives(&mut view, "general", message(1, "ann", "one"));
+    arrives(&mut view, "general", line(1, "ann", "one"));
     for _ in 0..2 {
         assert_eq!(shown(&mut view, history()), ["[22:13] <ann> one", "[22:13] <ann> two"]);
     }
-    assert!(arrives(&mut view, "general", message(2, "ann", "two")).is_empty(), "shown once");
+    assert!(arrives(&mut view, "general", line(2, "ann", "two")).is_empty(), "shown once");
     let empty = Report::Lines { room: room_name("x"), page: distchat_node::Page::Newest(50), lines: Vec::new() };
     assert_eq!(shown(&mut view, empty), ["| * x has no messages yet"]);
 }
@@ -139,17 +139,17 @@ fn peer_arrivals_and_departures_are_shown() {
     let mut view = view();
     let event = |author, connected| {
         let address = "/ip4/127.0.0.1/tcp/1".parse().unwrap();
-        Report::Event(Event::Peer { peer_id: peer_id(1), author, connected, address })
+        Report::Event(Update::Peer { peer_id: peer_id(1), author, connected, address })
     };
     assert!(shown(&mut view, event(None, true)).is_empty());
     assert_eq!(shown(&mut view, event(Some(author(7)), true)), ["| * 07070707 connected"]);
     assert!(shown(&mut view, event(Some(author(7)), true)).is_empty());
-    arrives(&mut view, "general", message(1, "ann", "x"));
+    arrives(&mut view, "general", line(1, "ann", "x"));
     let synced = |received, sent| {
         let room = room_name("general");
         let peer_id = peer_id(1);
         let fingerprint = fingerprint(3);
-        Report::Event(Event::Synced { room, peer_id, received, sent, fingerprint })
+        Report::Event(Update::Synced { room, peer_id, received, sent, fingerprint })
     };
     assert!(shown(&mut view, synced(0, 0)).is_empty());
     assert_eq!(shown(&mut view, synced(1, 2)), ["| * general: synced with ann (07070707)"]);
@@ -174,7 +174,7 @@ fn answers_go_to_stdout() {
     let full = "ab".repeat(32);
     assert_eq!(
         shown(&mut view, Report::Fingerprint { room: room_name("general"), info }),
-        [format!("general: 9 entries, 2 missing, fingerprint abab abab abab abab ({full})")]
+        [format!("general: 9 messages, 2 missing, fingerprint abab abab abab abab ({full})")]
     );
     let rooms = vec![
         distchat_samples::room_info("general", RoomState::Open),
@@ -182,7 +182,7 @@ fn answers_go_to_stdout() {
     ];
     assert_eq!(
         shown(&mut view, Report::Rooms { rooms, current: Some(room_name("rust")), private_titles: Default::default() }),
-        ["  general: 9 messages, 2 peers, open", "> rust: 9 messages, 2 peers, failed"]
+        ["  general: 9 messages, 2 others online, public", "> rust: 9 messages, 2 others online, public, failed"]
     );
     assert!(shown(&mut view, Report::Help).iter().any(|line| line.contains("/history [N]")));
     let peers = Vec::new();
@@ -225,14 +225,14 @@ fn people_see_who_can_read_a_room_and_one_line_of_addresses() {
 fn errors_are_shown() {
     let mut view = view();
     for (event, expect) in [
-        (Event::Lagged { missed: 7 }, "7 events"),
-        (Event::ClockOff { offset_ms: -3_600_000 }, "60 minutes"),
-        (Event::Warning { code: "mdns".into(), message: "mDNS is off".to_owned() }, "mDNS is off"),
+        (Update::Lagged { missed: 7 }, "7 events"),
+        (Update::ClockOff { offset_ms: -3_600_000 }, "60 minutes"),
+        (Update::Warning { code: "mdns".into(), message: "mDNS is off".to_owned() }, "mDNS is off"),
     ] {
         let lines = shown(&mut view, Report::Event(event));
         assert!(lines[0].starts_with("| * error: ") && lines[0].contains(expect), "{lines:?}");
     }
-    let forked = shown(&mut view, Report::Event(Event::Forked { room: room_name("general"), author: author(7) }));
+    let forked = shown(&mut view, Report::Event(Update::Forked { room: room_name("general"), author: author(7) }));
     assert!(forked[0].contains("more than one device") && !forked[0].contains("error"), "{forked:?}");
     for (state, expect) in [
         (RoomState::Failed, "/restart general"),
@@ -248,9 +248,9 @@ fn errors_are_shown() {
 #[test]
 fn old_revision_is_told_only_if_it_corrects_a_printed_line() {
     let mut view = view();
-    let printed = message(1, "ann", "secret");
+    let printed = line(1, "ann", "secret");
     let revised = |to: Key, text: &str| {
-        let key = message(9, "ann", "").key;
+        let key = line(9, "ann", "").key;
         let author = printed.author;
         let fields =
             serde_json::json!({ "key": key, "to": to, "author": author, "text": text, "deleted": text.is_empty() });
@@ -259,7 +259,7 @@ fn old_revision_is_told_only_if_it_corrects_a_printed_line() {
     };
     arrives(&mut view, "general", printed.clone());
 
-    let unprinted = message(2, "ann", "other").key;
+    let unprinted = line(2, "ann", "other").key;
     assert!(shown(&mut view, revised(unprinted, "")).is_empty());
     assert!(shown(&mut view, revised(printed.key, "secret")).is_empty(), "the line had this text already");
     assert_eq!(

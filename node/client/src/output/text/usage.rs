@@ -5,13 +5,12 @@ use distchat_node::{AuthorUsage, ByteSize, RoomUsage};
 use crate::base::escape::visible;
 use crate::base::names::name;
 use crate::base::plural::count;
-use crate::base::wording::Wording;
 
 /// Returns a row for each room and each of its largest authors, and the sum. They are escaped.
-pub(super) fn rows(rooms: &[RoomUsage], wording: Wording) -> Vec<String> {
+pub(super) fn rows(rooms: &[RoomUsage]) -> Vec<String> {
     let mut rows = Vec::new();
     for RoomUsage { room, messages, bytes, files, file_bytes, lifetime, authors, .. } in rooms {
-        let mut row = format!("{room}: {} in {}", ByteSize(*bytes), wording.messages(*messages));
+        let mut row = format!("{room}: {} in {}", ByteSize(*bytes), count(*messages, "message"));
         if *files > 0 {
             row += &format!(", {} in {}", ByteSize(*file_bytes), count(*files, "file"));
         }
@@ -21,7 +20,7 @@ pub(super) fn rows(rooms: &[RoomUsage], wording: Wording) -> Vec<String> {
         rows.push(row);
         let author = |AuthorUsage { person, messages, bytes, .. }: &AuthorUsage| {
             let nick = person.nick.as_deref().map(name).unwrap_or_default();
-            format!("  {:>7}  {}  {nick} [{}]", ByteSize(*bytes), person.author.short(), wording.messages(*messages))
+            format!("  {:>7}  {}  {nick} [{}]", ByteSize(*bytes), person.author.short(), count(*messages, "message"))
         };
         rows.extend(authors.iter().map(author));
     }

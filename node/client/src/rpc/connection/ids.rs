@@ -2,7 +2,7 @@
 //!
 //! A key's time exceeds 2^53, so a program that reads numbers as doubles rounds it. The key then matches no message.
 
-use distchat_node::{Key, MessageId, Node, RoomError, RoomName, Timestamp};
+use distchat_node::{Code, Key, MessageId, Node, RoomError, RoomName, Timestamp};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -19,7 +19,7 @@ enum KeyRole {
 }
 
 /// Where requests have a key, or a list of keys.
-const KEY_FIELDS: [(&[&str], KeyRole); 21] = [
+const KEY_FIELDS: [(&[&str], KeyRole); 20] = [
     (&["key"], KeyRole::Message),
     (&["to"], KeyRole::Message),
     (&["post", "to"], KeyRole::Message),
@@ -32,10 +32,9 @@ const KEY_FIELDS: [(&[&str], KeyRole); 21] = [
     (&["up_to"], KeyRole::Place),
     (&["before"], KeyRole::Place),
     (&["after"], KeyRole::Place),
-    (&["which", "before"], KeyRole::Place),
-    (&["which", "after"], KeyRole::Place),
     (&["page", "before"], KeyRole::Place),
     (&["page", "after"], KeyRole::Place),
+    (&["page", "around"], KeyRole::Message),
     (&["query", "before"], KeyRole::Place),
     (&["change", "read", "up_to"], KeyRole::Place),
     (&["change", "seen", "up_to"], KeyRole::Place),
@@ -111,7 +110,7 @@ impl Scope {
                      pass the id \"{id}\" in place of the key",
                     key.time.0, time.0
                 );
-                return Err(Problem::new("wrong-time", message));
+                return Err(Problem::new(Code::WrongTime, message));
             }
         }
         Ok(())
@@ -144,9 +143,9 @@ impl Scope {
 
     fn unknown(&self, id: MessageId) -> Problem {
         match self {
-            Self::Room(_) => Problem::new("no-such-message", format!("this room has no message {id}")),
-            Self::Invitations => Problem::new("no-invitation", format!("no open invitation has the id {id}")),
-            Self::OpenRooms => Problem::new("no-such-message", format!("no open room has a message {id}")),
+            Self::Room(_) => Problem::new(Code::NoSuchMessage, format!("this room has no message {id}")),
+            Self::Invitations => Problem::new(Code::NoInvitation, format!("no open invitation has the id {id}")),
+            Self::OpenRooms => Problem::new(Code::NoSuchMessage, format!("no open room has a message {id}")),
         }
     }
 }

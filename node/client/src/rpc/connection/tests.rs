@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
-use distchat_node::{Config, Events, RoomName, RoomState};
+use distchat_node::{Change, Code, Config, Page, Post, RoomName, RoomState};
 use serde_json::json;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::task::JoinHandle;
 
 use super::*;
 use crate::rpc::operations::CRASHES;
+use crate::rpc::wire::WireEvent;
 
 /// A timeout far beyond what any of these steps takes.
 const LONG: Duration = Duration::from_secs(60);
@@ -45,7 +46,7 @@ async fn ask(client: &mut Stream, questions: impl IntoIterator<Item = Value>) {
 }
 
 /// Waits for an event for which `is_wanted` returns true.
-async fn until(events: &mut Events, mut is_wanted: impl FnMut(&Event) -> bool) {
+async fn until(events: &mut Subscription<Update>, mut is_wanted: impl FnMut(&Update) -> bool) {
     let happened = async { while !is_wanted(&events.next().await.unwrap()) {} };
     tokio::time::timeout(LONG, happened).await.expect("it happens");
 }
@@ -54,13 +55,13 @@ async fn until(events: &mut Events, mut is_wanted: impl FnMut(&Event) -> bool) {
 async fn client_that_does_not_read_blocks_nobody() {
     let node = node().await;
     let full = node.open_room(&name("full")).await.unwrap();
-    let text = "x".repeat(distchat_node::MAX_BODY);
-    futures::future::try_join_all((0..64).map(|_| full.broadcast(&text))).await.unwrap();
+    let post = Post::text("x".repeat(distchat_node::MAX_BODY));
+    futures::future::try_join_all((0..64).map(|_| full.post(&post))).await.unwrap();
 
     let (mut client, attending) = connect(&node);
     // The last answer is larger than the socket's buffer, so it blocks while the rooms are still being opened one by
     // one.
-    let much = json!({"do": "messages", "room": "full", "which": "newest", "count": 64});
+    let much = json!({"do": "lines", "room": "full", "page": {"newest": 64}});
     let rooms = (0..200).map(|n| name(&format!("room-{n}")));
     ask(&mut client, rooms.map(|room| json!({"do": "open", "room": room})).chain([much])).await;
     let opened = tokio::time::timeout(LONG, async {
@@ -80,18 +81,24 @@ async fn request_completes_after_its_client_disconnects() {
     let node = node().await;
     let left = name("left");
     node.open_room(&left).await.unwrap();
-    let mut events = node.events();
+    let mut events = node.subscribe();
     let (mut client, attending) = connect(&node);
     let says =
         (0..200).map(|n| json!({"do": "post", "room": "left", "post": {"do": "say", "text": format!("line {n}")}}));
     ask(&mut client, says.chain([json!({"do": "leave", "room": "left"})])).await;
     // Close only the writing side: closing a socket with unread answers would discard the requests as well.
     client.shutdown().await.unwrap();
-    until(&mut events, |event| matches!(event, Event::Room { room, state: RoomState::Left, .. } if *room == left))
+    until(&mut events, |event| matches!(event, Update::Room { room, state: RoomState::Left, .. } if *room == left))
         .await;
     tokio::time::timeout(LONG, attending).await.expect("its place falls free").unwrap();
     let room = node.open_room(&left).await.unwrap();
-    let said = room.messages(1000).await.unwrap().into_iter().map(|message| message.text).collect::<Vec<_>>();
+    let said = room
+        .lines(Page::Newest(1000))
+        .await
+        .unwrap()
+        .into_iter()
+        .map(|line| line.text().to_owned())
+        .collect::<Vec<_>>();
     assert_eq!(said, (0..200).map(|n| format!("line {n}")).collect::<Vec<_>>());
     node.shutdown().await;
 }
@@ -103,10 +110,10 @@ async fn visited_room_closes_after_the_last_visit_unless_kept() {
     let open = |room, visit: bool| json!({"do": "open", "room": name(room), "visit": visit});
     let rooms = || node.rooms().into_iter().map(|room| room.name.to_string()).collect::<Vec<_>>();
     let all = ["read", "shared", "joined", "written"];
-    let mut events = node.events();
+    let mut events = node.subscribe();
     let (mut reader, reading) = connect_to(&host);
     ask(&mut reader, all.map(|room| open(room, true))).await;
-    until(&mut events, |event| matches!(event, Event::Room { room, .. } if room.as_str() == all[3])).await;
+    until(&mut events, |event| matches!(event, Update::Room { room, .. } if room.as_str() == all[3])).await;
 
     let (mut other, attending) = connect_to(&host);
     let say = json!({"do": "post", "room": "written", "post": {"do": "say", "text": "hello"}});
@@ -124,7 +131,7 @@ async fn visited_room_closes_after_the_last_visit_unless_kept() {
 async fn disconnect_cancels_a_wait_for_receipts() {
     let node = node().await;
     let room = node.open_room(&name("quiet")).await.unwrap();
-    let said = room.broadcast("is anybody there?").await.unwrap();
+    let said = room.post(&Post::text("is anybody there?")).await.unwrap();
     let (mut client, attending) = connect(&node);
     ask(&mut client, [json!({"do": "on-disks", "room": "quiet", "key": said.key, "others": 1})]).await;
     drop(client);
@@ -155,8 +162,8 @@ async fn requests_take_effect_in_order() {
             let line = tokio::time::timeout(LONG, lines.next_line()).await.expect("an answer").unwrap().unwrap();
             assert!(matches!(serde_json::from_str(&line).unwrap(), FromNode::Answer { .. }), "{line}");
         }
-        let said = node.room(&room).unwrap().messages(100).await.unwrap();
-        assert!(said.iter().map(|message| message.text.clone()).eq((0..100).map(|n| format!("line {n}"))));
+        let said = node.room(&room).unwrap().lines(Page::Newest(100)).await.unwrap();
+        assert!(said.iter().map(|line| line.text().to_owned()).eq((0..100).map(|n| format!("line {n}"))));
     }
     drop((lines, writer));
     attending.await.unwrap();
@@ -167,10 +174,10 @@ async fn requests_take_effect_in_order() {
 async fn panicking_request_fails_alone() {
     let node = node().await;
     let room = node.open_room(&name("quiet")).await.unwrap();
-    let said = room.broadcast("is anybody there?").await.unwrap();
+    let said = room.post(&Post::text("is anybody there?")).await.unwrap();
     let (mut client, attending) = connect(&node);
     let waits = json!({"do": "on-disks", "room": "quiet", "key": said.key, "others": 1});
-    let crashes = json!({"do": "search", "words": CRASHES, "limit": 1});
+    let crashes = json!({"do": "find", "query": {"words": CRASHES}, "limit": 1});
     let say = json!({"do": "post", "room": "quiet", "post": {"do": "say", "text": "hello?"}});
     ask(&mut client, [waits, crashes, say, json!({"do": "counters"}), json!({"do": "leave", "room": "quiet"})]).await;
     let mut lines = BufReader::new(client).lines();
@@ -186,10 +193,10 @@ async fn panicking_request_fails_alone() {
         };
     }
     let crashed = told.remove(&2).unwrap().unwrap_err();
-    assert_eq!(crashed.code, "crashed");
+    assert_eq!(crashed.code, Code::Crashed);
     assert!(crashed.message.contains(CRASHES), "it says what happened: {crashed}");
     // The request that waited is told that the room was left, just as it would be without the panic.
-    assert_eq!(told.remove(&1).unwrap().unwrap_err().code, "room-not-open");
+    assert_eq!(told.remove(&1).unwrap().unwrap_err().code, Code::RoomNotOpen);
     assert!(told.values().all(Result::is_ok), "{told:?}");
     drop(lines);
     tokio::time::timeout(LONG, attending).await.expect("its place falls free").unwrap();
@@ -212,16 +219,16 @@ async fn an_answer_does_not_wait_for_all_events() {
         let line = numbered(id, request) + "\n";
         writer.write_all(line.as_bytes()).await.unwrap();
     };
-    ask(1, json!({"do": "watch"})).await;
+    ask(1, json!({"do": "watch", "rooms": ["busy"]})).await;
     while !matches!(next().await, Ok(FromNode::Answer { id: 1, .. })) {}
 
     // Far more than the socket's buffer holds, and several batches.
-    let mut events = node.events();
-    let text = "x".repeat(4096);
-    futures::future::try_join_all((0..EVENTS).map(|_| room.broadcast(&text))).await.unwrap();
+    let mut events = node.subscribe();
+    let post = Post::text("x".repeat(4096));
+    futures::future::try_join_all((0..EVENTS).map(|_| room.post(&post))).await.unwrap();
     let mut happened = 0;
     until(&mut events, |event| {
-        if matches!(event, Event::Message { .. }) {
+        if matches!(event, Update::Line { change: Change::Added(_), .. }) {
             happened += 1;
         }
         happened == EVENTS
@@ -232,7 +239,7 @@ async fn an_answer_does_not_wait_for_all_events() {
     loop {
         match next().await.unwrap() {
             FromNode::Answer { id: 2, .. } => break,
-            FromNode::Event { event: Event::Message { .. } } => told += 1,
+            FromNode::Event { event: WireEvent::Message { .. } } => told += 1,
             _ => {}
         }
     }
@@ -245,7 +252,7 @@ async fn an_answer_does_not_wait_for_all_events() {
 #[test]
 fn oversized_answer_fails_only_its_request() {
     assert_eq!(limited("x".repeat(200), 200), Ok("x".repeat(200)));
-    assert_eq!(limited("x".repeat(201), 200).unwrap_err().code, "answer-too-long");
+    assert_eq!(limited("x".repeat(201), 200).unwrap_err().code, Code::AnswerTooLong);
 }
 
 fn numbered(id: u64, mut request: Value) -> String {

@@ -4,7 +4,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
-use distchat_node::{RoomError, RoomName};
+use distchat_node::{Code, RoomError, RoomName};
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum HookError {
@@ -36,14 +36,14 @@ pub(crate) enum HookError {
 }
 
 impl HookError {
-    pub(crate) fn code(&self) -> &'static str {
+    pub(crate) fn code(&self) -> Code {
         match self {
-            Self::InMemory | Self::TooMany(_) | Self::Ambiguous | Self::NameTaken(..) => "bad-hook",
-            Self::Unknown => "no-such-hook",
-            Self::Listen(..) => "listen",
-            Self::Unreadable(..) | Self::Unwritable(..) => "hook-state",
-            Self::Forgotten(_) => "no-such-room",
-            Self::Left(_) => "room-not-open",
+            Self::InMemory | Self::TooMany(_) | Self::Ambiguous | Self::NameTaken(..) => Code::BadHook,
+            Self::Unknown => Code::NoSuchHook,
+            Self::Listen(..) => Code::Listen,
+            Self::Unreadable(..) | Self::Unwritable(..) => Code::HookState,
+            Self::Forgotten(_) => Code::NoSuchRoom,
+            Self::Left(_) => Code::RoomNotOpen,
             Self::Room(error) => error.code(),
         }
     }

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use distchat_node::{AuthorId, CopyOnDisk, FileStatus, Files, GuestId, Key, RoomName, SharedFile, Upload};
+use distchat_node::{AuthorId, Code, CopyOnDisk, FileStatus, Files, GuestId, Key, RoomName, SharedFile, Upload};
 
 use super::ClientSession;
 use crate::rpc::wire::PAGE;
@@ -28,7 +28,7 @@ impl Uploads {
 
     fn take(&self, number: u32) -> Result<Upload, Problem> {
         let why = "this upload is unknown or busy; if distchat was restarted, share the file again";
-        self.all().remove(&number).ok_or_else(|| Problem::new("no-upload", why))
+        self.all().remove(&number).ok_or_else(|| Problem::new(Code::NoUpload, why))
     }
 }
 
@@ -55,7 +55,7 @@ operations! {
         let mut all = self.uploads.all();
         if all.len() >= MAX_UPLOADS {
             let why = format!("{MAX_UPLOADS} files are being shared, which is the limit: try again later");
-            return Err(Problem::new("too-many-uploads", why));
+            return Err(Problem::new(Code::TooManyUploads, why));
         }
         all.insert(number, upload);
         Ok(number)

@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use distchat_node::{BotName, RoomName};
+use distchat_node::{BotName, Code, RoomName};
 
 use super::ClientSession;
 use crate::rpc::hooks::{Hook, HookError, KeepOpen};
@@ -21,7 +21,7 @@ operations! {
     /// Joins the room. Returns the same hook if the room has one of this name.
     #[operation("hook-add", Idempotent, answer = "hook", page = Owner)]
     fn add_hook(&self, room: RoomName, name: String) -> Hook {
-        let name = name.trim().parse::<BotName>().map_err(|error| Problem::new("bad-hook", error.to_string()))?;
+        let name = name.trim().parse::<BotName>().map_err(|error| Problem::new(Code::BadHook, error.to_string()))?;
         let room = self.node.join(&room).await?;
         Ok(self.hooks.add(&self.node, room.name(), name).await?)
     }

@@ -30,7 +30,7 @@ operations! {
         Ok(items.into_iter().skip(skip).collect())
     }
 
-    /// This starts notifications, too. Front ends call [`crate::model::view::inbox::cards`], which also works with an older node.
+    /// This starts notifications, too.
     #[operation("inbox-cards", Idempotent, answer = "inbox")]
     fn inbox_cards(&self, at_most: usize, #[serde(default)] mentions: bool) -> InboxCards {
         self.node.inbox().start_notifications();

@@ -18,6 +18,7 @@ mod relays;
 mod rooms;
 mod state;
 mod teams;
+mod watched;
 
 use std::sync::{Arc, PoisonError};
 
@@ -30,6 +31,7 @@ use self::files::Uploads;
 #[cfg(all(test, unix))]
 pub(super) use self::node::CRASHES;
 pub use self::node::Seen;
+use self::watched::WatchedRooms;
 use super::operation::Operation;
 use super::problem::Problem;
 use super::visits::{RoomVisitor, Visits};
@@ -73,6 +75,7 @@ pub struct ClientSession {
     pub(super) node: Node,
     visits: Arc<Visits>,
     visitor: RoomVisitor,
+    pub(super) watched: WatchedRooms,
     hooks: Arc<Hooks>,
     verification: Mutex<Option<Verification>>,
     uploads: Uploads,
@@ -91,6 +94,7 @@ impl ClientSession {
             node,
             visitor: visits.visitor(),
             visits,
+            watched: WatchedRooms::default(),
             hooks,
             verification: Mutex::default(),
             uploads: Uploads::default(),

@@ -1,7 +1,7 @@
 //! The operations on the whole node. Most correspond to a method of [`distchat_node::Node`].
 
 use distchat_node::{
-    AuthorId, Counters, Found, GuestId, LineCount, Multiaddr, Query, Remembered, RoomName, RoomUsage, SeenRoom,
+    AuthorId, Code, Counters, Found, GuestId, LineCount, Multiaddr, Query, Remembered, RoomName, RoomUsage, SeenRoom,
     StoredRoom,
 };
 use serde::{Deserialize, Serialize};
@@ -26,9 +26,12 @@ pub struct Seen {
 operations! {
     impl ClientSession, with stubs;
 
-    /// Asks for updates and states from now on. The socket's connection sees to that, so nothing is left to do here.
+    /// Asks for events and states from now on, also of these `rooms`. The socket's connection sends them.
     #[operation("watch", Idempotent)]
-    fn watch(&self) {
+    fn watch(&self, #[serde(default)] rooms: Vec<RoomName>) {
+        for room in rooms {
+            self.watched.add(room);
+        }
         Ok(())
     }
 
@@ -129,7 +132,7 @@ operations! {
 
     #[operation("forget", Once)]
     fn forget(&self, address: Multiaddr) {
-        let unknown = Problem::new("unknown-address", format!("{address} is not a remembered address, and no connection to it is being tried"));
+        let unknown = Problem::new(Code::UnknownAddress, format!("{address} is not a remembered address, and no connection to it is being tried"));
         let was_known = self.node.forget(address).await?;
         if was_known { Ok(()) } else { Err(unknown) }
     }

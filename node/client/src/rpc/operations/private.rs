@@ -29,7 +29,6 @@ operations! {
         Ok(self.node.create_private(&label).await?.name().clone())
     }
 
-    /// This is a verb of its own, because an older node would ignore a lifetime in `create-private`.
     #[operation("create-forgetting", Once, answer = "room")]
     fn create_forgetting(&self, label: RoomName, lifetime: Lifetime) -> RoomName {
         Ok(self.node.create_forgetting(&label, lifetime).await?.name().clone())
@@ -92,7 +91,7 @@ operations! {
     }
 
     #[operation("candidates", Idempotent)]
-    fn candidates_for_successor(
+    fn candidates(
         &self,
         room: RoomName,
         #[serde(default)] removed: Vec<AuthorId>,

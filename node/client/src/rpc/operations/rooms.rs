@@ -1,13 +1,13 @@
 //! The operations on one room. Most correspond to a method of [`distchat_node::Room`].
 
 use distchat_node::{
-    FingerprintInfo, FoldedPage, GuestId, Imported, Key, Line, Member, Message, Page, Post, PostToken, Receipt, Record,
+    Code, FingerprintInfo, FoldedPage, GuestId, Imported, Key, Line, Member, Page, Post, PostToken, Receipt, Record,
     RoomName, RoomTopic, Statistics, Thread, ThreadPage,
 };
 
 use super::ClientSession;
 use crate::base::base64::Bytes;
-use crate::rpc::wire::{EXPORT_PAGE, Exported, PAGE};
+use crate::rpc::wire::{EXPORT_PAGE, Exported, PAGE, WireLine};
 use crate::rpc::{Problem, operations};
 
 // Each `fn` becomes async, and returns a `Result` with a `Problem`. `rpc/operation.rs` explains the rest.
@@ -22,6 +22,8 @@ operations! {
         let is_opened_by_node = room.is_alias() && self.node.room(&room).is_some() && !self.visits.knows(&room);
         let visitor = if visit && !is_opened_by_node { Some(self.visitor) } else { None };
         self.visits.open(&room, visitor);
+        // The room's first events come before it is open.
+        let is_newly_watched = self.watched.add(room.clone());
         // Unlike `open_room`, `join` also has a private room opened at later starts.
         let opened = match visit {
             false => self.node.join(&room).await.map_err(Problem::from),
@@ -30,7 +32,12 @@ operations! {
         if opened.is_err() && self.node.room(&room).is_none() {
             self.visits.forget(&room);
         }
-        opened.map(drop)
+        if opened.is_err() && is_newly_watched {
+            self.watched.remove(&room);
+        }
+        // Events have the room's alias, which may differ from the name that was given.
+        self.watched.add(opened?.name().clone());
+        Ok(())
     }
 
     #[operation("end-visit", Idempotent)]
@@ -49,26 +56,32 @@ operations! {
     fn forget_room(&self, room: RoomName) {
         self.follow_hooks().await;
         self.visits.forget(&room);
-        let unknown = Problem::new("no-such-room", format!("this profile has no room {room}"));
+        let unknown = Problem::new(Code::NoSuchRoom, format!("this profile has no room {room}"));
         let was_known = self.node.forget_room(&room).await?;
         if was_known { Ok(()) } else { Err(unknown) }
     }
 
     /// Returns the post as a line of the transcript, if it is one. With a token, it can be repeated.
     #[operation("post", Once, answer = "message")]
-    fn store_post(&self, room: RoomName, post: Post, token: Option<PostToken>) -> Option<Message> {
+    fn store_post(&self, room: RoomName, post: Post, token: Option<PostToken>) -> Option<WireLine> {
         let room = self.kept_room(room)?;
-        Ok(match token {
-            Some(token) => room.post_once(&post, token).await?.line,
-            None => room.post(&post).await?.line,
-        })
+        let posted = match token {
+            Some(token) => room.post_once(&post, token).await?,
+            None => room.post(&post).await?,
+        };
+        Ok(posted.line.map(WireLine::from))
+    }
+
+    #[operation("say", Once, answer = "message")]
+    fn say(&self, room: RoomName, text: String, token: Option<PostToken>) -> Option<WireLine> {
+        self.store_post(room, Post::Text { text }, token).await
     }
 
     /// Posts all of the texts or none.
     #[operation("post-texts", Once, answer = "messages")]
-    fn store_texts(&self, room: RoomName, texts: Vec<String>, token: Option<PostToken>) -> Vec<Message> {
+    fn store_texts(&self, room: RoomName, texts: Vec<String>, token: Option<PostToken>) -> Vec<WireLine> {
         let posted = self.kept_room(room)?.post_texts(&texts, token).await?;
-        Ok(posted.into_iter().filter_map(|posted| posted.line).collect())
+        Ok(posted.into_iter().filter_map(|posted| posted.line).map(WireLine::from).collect())
     }
 
     #[operation("post-as", Once, answer = "key")]
@@ -84,16 +97,16 @@ operations! {
         Ok(if since_move { room.lines_since_move(page).await? } else { room.lines(page).await? })
     }
 
-    /// Returns at most [`PAGE`] lines, and of a folded thread only its newest reply.
+    /// Returns at most [`PAGE`] lines, and of a folded thread only its newest reply. It says whether more follow.
     #[operation("folded-lines", Read)]
-    fn folded_page(&self, room: RoomName, page: Page) -> FoldedPage {
+    fn folded_lines(&self, room: RoomName, page: Page) -> FoldedPage {
         let page = limited(page)?;
         Ok(self.room(room)?.folded_lines(page).await?)
     }
 
     /// Returns at most [`PAGE`] replies.
     #[operation("thread-page", Read, answer = "thread")]
-    fn reply_page(&self, room: RoomName, key: Key, page: ThreadPage, at_most: usize) -> Thread {
+    fn thread_page(&self, room: RoomName, key: Key, page: ThreadPage, at_most: usize) -> Thread {
         Ok(self.room(room)?.thread_page(key, page, at_most.min(PAGE)).await?)
     }
 
@@ -175,7 +188,7 @@ fn limited(page: Page) -> Result<Page, Problem> {
         Page::Before(key, count) => Ok(Page::Before(key, count.min(PAGE))),
         Page::After(key, count) => Ok(Page::After(key, count.min(PAGE))),
         Page::These(keys) if keys.len() > PAGE => {
-            Err(Problem::new("too-long", format!("at most {PAGE} lines are read at once: do it in parts")))
+            Err(Problem::new(Code::TooLong, format!("at most {PAGE} lines are read at once: do it in parts")))
         }
         page => Ok(page),
     }

@@ -1,4 +1,4 @@
-//! The operations on the profile's state. With a node before 0.5, `compat::state` stands in.
+//! The operations on the profile's state.
 
 use distchat_node::{ProfileState, RoomName, StateChange, Unread};
 

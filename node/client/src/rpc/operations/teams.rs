@@ -40,7 +40,6 @@ operations! {
         Ok(created.name().clone())
     }
 
-    /// This is a verb of its own, because an older node would ignore a flag in `team-room`, and create an open room.
     #[operation("team-private-room", Once, answer = "room")]
     fn create_private_team_room(
         &self,

@@ -1,12 +1,11 @@
 //! A node that ends while its client still writes.
 
-use distchat_node::AuthorId;
+use distchat_node::{AuthorId, Code};
 use serde_json::json;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 
 use super::*;
 use crate::rpc::socket::Socket;
-use serde_json::Value;
 
 fn post(text: String) -> RpcRequest {
     RpcRequest::new(
@@ -23,7 +22,7 @@ fn order(remote: &Remote, request: RpcRequest) -> oneshot::Receiver<Result<Strin
 }
 
 /// Attaches to a node whose end of the connection is in the test's hands.
-async fn attach_to_test(level: u32) -> (Remote, Attached, BufReader<Stream>) {
+async fn attach_to_test() -> (Remote, Attached, BufReader<Stream>) {
     let directory = tempfile::tempdir().unwrap();
     let socket = Socket::listen(directory.path()).unwrap();
     let node = async {
@@ -31,7 +30,7 @@ async fn attach_to_test(level: u32) -> (Remote, Attached, BufReader<Stream>) {
         let hello = Hello {
             page: false,
             distchat: VERSION,
-            level,
+            level: crate::rpc::wire::LEVEL,
             version: String::new(),
             front_end: FrontEnd::Command,
             pid: 1,
@@ -55,7 +54,7 @@ async fn attach_to_test(level: u32) -> (Remote, Attached, BufReader<Stream>) {
 #[tokio::test]
 async fn last_answers_arrive_after_the_node_stops_reading() {
     const TAKEN_UP: u64 = 100;
-    let (remote, attached, mut stream) = attach_to_test(0).await;
+    let (remote, attached, mut stream) = attach_to_test().await;
     let running = tokio::spawn(attached.run());
 
     let answers: Vec<_> = (0..TAKEN_UP).map(|n| order(&remote, post(n.to_string()))).collect();
@@ -82,7 +81,7 @@ async fn last_answers_arrive_after_the_node_stops_reading() {
 
 #[tokio::test]
 async fn only_a_valid_bye_ends_the_connection_cleanly() {
-    let (remote, attached, mut stream) = attach_to_test(0).await;
+    let (remote, attached, mut stream) = attach_to_test().await;
     let running = tokio::spawn(attached.run());
     let answer = order(&remote, post("once".to_owned()));
     stream.read_line(&mut String::new()).await.unwrap();
@@ -91,7 +90,7 @@ async fn only_a_valid_bye_ends_the_connection_cleanly() {
     }
     drop(stream);
     // Nobody knows whether the message was stored, so it must not be sent to the next node.
-    assert_eq!(answer.await.unwrap().unwrap_err().code, "node-gone");
+    assert_eq!(answer.await.unwrap().unwrap_err().code, Code::NodeGone);
     assert!(running.await.unwrap().expect("there is no other node").unanswered.is_empty());
 
     let parse = |line| serde_json::from_str::<FromNode>(line);
@@ -100,30 +99,16 @@ async fn only_a_valid_bye_ends_the_connection_cleanly() {
 }
 
 #[tokio::test]
-async fn unconfirmed_post_is_repeated_only_between_nodes_that_know_tokens() {
-    for (lost, next, is_repeated) in [(1, 1, true), (0, 1, false), (1, 0, false)] {
-        let mut fields = post("once".to_owned()).fields();
-        fields["token"] = json!(distchat_node::PostToken::random());
-        let post = RpcRequest::new(OperationEffect::Once, &fields);
-        let (remote, attached, mut stream) = attach_to_test(lost).await;
-        let running = tokio::spawn(attached.run());
-        let answer = order(&remote, post.clone());
-        stream.read_line(&mut String::new()).await.unwrap();
-        drop(stream);
+async fn unconfirmed_post_with_a_token_is_kept_for_the_next_node() {
+    let mut fields = post("once".to_owned()).fields();
+    fields["token"] = json!(distchat_node::PostToken::random());
+    let post = RpcRequest::new(OperationEffect::Once, &fields);
+    let (remote, attached, mut stream) = attach_to_test().await;
+    let running = tokio::spawn(attached.run());
+    let _answer = order(&remote, post.clone());
+    stream.read_line(&mut String::new()).await.unwrap();
+    drop(stream);
 
-        let (remote, attached, mut stream) = attach_to_test(next).await;
-        let left = running.await.unwrap().unwrap();
-        for order in left.unanswered.into_values() {
-            remote.requests.try_send(order).unwrap();
-        }
-        let running = tokio::spawn(attached.run());
-        let mut line = String::new();
-        if is_repeated {
-            stream.read_line(&mut line).await.unwrap();
-            assert_eq!(serde_json::from_str::<Value>(&line).unwrap()["token"], fields["token"]);
-        } else {
-            assert_eq!(answer.await.unwrap().unwrap_err().code, "node-gone");
-        }
-        running.abort();
-    }
+    let left = running.await.unwrap().unwrap();
+    assert!(left.unanswered.values().map(|order| &order.request).eq([&post]));
 }

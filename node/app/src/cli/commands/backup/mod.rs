@@ -17,12 +17,12 @@ use distchat_client::base::stdio::output::OutputClosed;
 use distchat_client::base::system::signals::Signals;
 use distchat_client::model::report::Report;
 use distchat_client::output::printer::Printer;
-use distchat_client::rpc::exit::Failure;
 use distchat_node::Config;
 use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::{restore::Restore, save::Backup};
 use super::progress::ProgressDisplay;
+use distchat_client::rpc::Problem;
 
 const KEY: &str = "key";
 const HISTORY: &str = "history.sqlite3";
@@ -42,10 +42,10 @@ impl BackupJob {
         config: Config,
         mut printer: Printer,
         mut signals: Signals,
-        command: impl AsyncFnOnce(Self, &mut Vec<Report>) -> Result<(), Failure>,
-    ) -> Result<(), Failure> {
-        let directory = config.directory().map_err(|error| Failure::usage(error.for_command_line()))?;
-        let directory = directory.ok_or_else(|| Failure::usage("with --memory, no profile is on disk".to_owned()))?;
+        command: impl AsyncFnOnce(Self, &mut Vec<Report>) -> Result<(), Problem>,
+    ) -> Result<(), Problem> {
+        let directory = config.directory().map_err(|error| Problem::usage(error.for_command_line()))?;
+        let directory = directory.ok_or_else(|| Problem::usage("with --memory, no profile is on disk".to_owned()))?;
         let stop = CancellationToken::new();
         let job = Self { profile: config.profile, directory, stop: stop.clone() };
         let second_signal = async {
@@ -66,12 +66,12 @@ impl BackupJob {
         }
         match printer.stdout.finish().await {
             Err(OutputClosed::ByReader) => result,
-            printed => result.and(printed.map_err(Failure::from)),
+            printed => result.and(printed.map_err(Problem::from)),
         }
     }
 
     /// Waits for something that a signal may cut short, such as an answer.
-    async fn until_signal<T>(&self, work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
+    async fn until_signal<T>(&self, work: impl Future<Output = Result<T, Problem>>) -> Result<T, Problem> {
         self.stop.run_until_cancelled(work).await.ok_or_else(interrupted)?
     }
 
@@ -102,11 +102,11 @@ fn has_key_of(backup: &Path, profile: &Path) -> Option<bool> {
     Some(theirs.trim().eq_ignore_ascii_case(own.trim()))
 }
 
-fn interrupted() -> Failure {
-    Failure::unexpected("the command was interrupted before it was done".to_owned())
+fn interrupted() -> Problem {
+    Problem::unexpected("the command was interrupted before it was done".to_owned())
 }
 
-async fn blocking<T: Send + 'static>(work: impl FnOnce() -> Result<T, Failure> + Send + 'static) -> Result<T, Failure> {
+async fn blocking<T: Send + 'static>(work: impl FnOnce() -> Result<T, Problem> + Send + 'static) -> Result<T, Problem> {
     let done = tokio::task::spawn_blocking(work).await;
-    done.map_err(|error| Failure::unexpected(format!("the command failed: {error}; this is a bug in distchat")))?
+    done.map_err(|error| Problem::unexpected(format!("the command failed: {error}; this is a bug in distchat")))?
 }

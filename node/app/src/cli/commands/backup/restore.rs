@@ -6,13 +6,11 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use distchat_client::base::system::owner_only;
-use distchat_client::base::wording::Wording;
 use distchat_client::features::backup::record::BackupRecord;
 use distchat_client::model::report::{BackupReport, Report};
-use distchat_client::rpc::exit::{DAMAGED, Failure, USAGE};
-use distchat_client::rpc::{HistoryProblem, Step};
+use distchat_client::rpc::{HistoryProblem, Problem, Step};
 use distchat_node::durable::sync_name;
-use distchat_node::{AuthorId, Config, Node};
+use distchat_node::{AuthorId, Code, Config, Node};
 use tokio::task::block_in_place;
 
 use super::archive::{self, Label, UnpackError};
@@ -47,7 +45,7 @@ impl Restore {
         job: BackupJob,
         context: &NodelessContext<'_>,
         reports: &mut Vec<Report>,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), Problem> {
         let opened = block_in_place(|| self.open()).map_err(|why| self.refused(&job, why))?;
         if block_in_place(|| super::has_key_of(&self.file, &job.directory)) == Some(true) {
             context.notice(
@@ -56,7 +54,7 @@ impl Restore {
             );
         }
         let consent = if block_in_place(|| is_taken(&job)) {
-            let asking = SetAsideConsent::ask(context, "restore", self.set_aside, USAGE);
+            let asking = SetAsideConsent::ask(context, "restore", self.set_aside, Code::Usage);
             Some(job.until_signal(asking).await?)
         } else {
             None
@@ -77,7 +75,7 @@ impl Restore {
 
         let TrialResult { author, problems, rooms, is_fine } = restored?;
         let directory = job.directory;
-        let is_for_person = !context.args.json && Wording::of_stdout() == Wording::Plain;
+        let is_for_person = !context.args.json;
         let warning = advice(context, &backup.time, is_for_person);
         reports.push(Report::Damaged { problems });
         let has_team = rooms.iter().any(|room| matches!(room, Report::Judged(judged) if judged.room.team().is_some()));
@@ -100,7 +98,7 @@ impl Restore {
         }
         let message = "the profile is restored, but was damaged when the backup was made: distchat repairs what it can, and \
              fetches lost messages from other members";
-        Err(Failure { message: message.to_owned(), code: DAMAGED })
+        Err(Problem { message: message.to_owned(), code: Code::Damaged })
     }
 
     /// Opens the backup, and reads its label. Blocks.
@@ -113,7 +111,7 @@ impl Restore {
     }
 
     /// Unpacks the backup into a scratch folder, with a second copy to verify. Blocks.
-    fn unpack(&self, job: &BackupJob, (file, label): (File, Label)) -> Result<(Scratch, BackupReport), Failure> {
+    fn unpack(&self, job: &BackupJob, (file, label): (File, Label)) -> Result<(Scratch, BackupReport), Problem> {
         let refused = |why| self.refused(job, why);
         let metadata = file.metadata().map_err(UnpackError::Unreadable).map_err(refused)?;
         let data_dir = job.directory.parent().unwrap_or(Path::new("."));
@@ -141,15 +139,15 @@ impl Restore {
         Ok((scratch, BackupReport { file, profile: job.profile.clone(), time: label.time, bytes, files }))
     }
 
-    fn refused(&self, job: &BackupJob, why: UnpackError) -> Failure {
+    fn refused(&self, job: &BackupJob, why: UnpackError) -> Problem {
         let file = self.file.display();
         match why {
-            UnpackError::Foreign => Failure::usage(format!("{file} is not a file that `distchat backup` wrote")),
+            UnpackError::Foreign => Problem::usage(format!("{file} is not a file that `distchat backup` wrote")),
             UnpackError::Bundle => {
-                Failure::usage(format!("{file} is an exported room: read it with `distchat import`"))
+                Problem::usage(format!("{file} is an exported room: read it with `distchat import`"))
             }
-            UnpackError::Converted(conversion) => Failure::usage(conversion.explain(&file.to_string())),
-            UnpackError::Newer(format) => Failure::usage(format!(
+            UnpackError::Converted(conversion) => Problem::usage(conversion.explain(&file.to_string())),
+            UnpackError::Newer(format) => Problem::usage(format!(
                 "{file} is a backup of format {format}: restore it with the newer version that wrote it"
             )),
             UnpackError::Damaged => {
@@ -157,9 +155,9 @@ impl Restore {
                     "{file} is cut off or altered, so nothing was restored: use another copy, or take what is left out of \
                      it with `tar`"
                 );
-                Failure { message, code: DAMAGED }
+                Problem { message, code: Code::Damaged }
             }
-            UnpackError::Unreadable(error) => Failure::usage(format!("{file} cannot be read: {error}")),
+            UnpackError::Unreadable(error) => Problem::usage(format!("{file} cannot be read: {error}")),
             UnpackError::Unwritable(error) => write_failure(job, &error),
         }
     }
@@ -177,8 +175,8 @@ fn count_shared_files(profile: &Path) -> u64 {
     count
 }
 
-fn write_failure(job: &BackupJob, error: &io::Error) -> Failure {
-    Failure::unexpected(format!("{} cannot be written: {error}", job.directory.display()))
+fn write_failure(job: &BackupJob, error: &io::Error) -> Problem {
+    Problem::unexpected(format!("{} cannot be written: {error}", job.directory.display()))
 }
 
 /// Says what to do next with a backup of this time.
@@ -225,17 +223,17 @@ struct TrialResult {
 
 /// Verifies the trial copy with an offline node. It has to be a copy, because a node migrates what it opens, and the
 /// restored profile must still open in the release that made it.
-async fn verify(job: &BackupJob, scratch: &Path) -> Result<TrialResult, Failure> {
+async fn verify(job: &BackupJob, scratch: &Path) -> Result<TrialResult, Problem> {
     let with_final_path =
         |text: String| text.replace(&*scratch.join(TRIAL).to_string_lossy(), &job.directory.to_string_lossy());
     let config =
         Config { profile: TRIAL.to_owned(), data_dir: Some(scratch.to_owned()), offline: true, ..Config::default() };
-    let node = Node::start(config).await.map_err(|error| Failure {
+    let node = Node::start(config).await.map_err(|error| Problem {
         message: format!(
             "nothing was restored, because the profile would not open: {}",
             with_final_path(error.for_command_line())
         ),
-        code: error.exit_code(),
+        code: error.code(),
     })?;
     let to_problem = |text: &String| {
         let message = format!("in a trial start: {}", with_final_path(text.clone()));
@@ -248,8 +246,8 @@ async fn verify(job: &BackupJob, scratch: &Path) -> Result<TrialResult, Failure>
     judged.map(|()| trial)
 }
 
-async fn verify_history(job: &BackupJob, node: &Node, trial: &mut TrialResult) -> Result<(), Failure> {
-    let failed = |error| Failure::unexpected(format!("nothing was restored, because verifying failed: {error}"));
+async fn verify_history(job: &BackupJob, node: &Node, trial: &mut TrialResult) -> Result<(), Problem> {
+    let failed = |error| Problem::unexpected(format!("nothing was restored, because verifying failed: {error}"));
     let mut verification = node.verify().await.map_err(failed)?;
     let mut progress = None;
     while let Some(step) = verification.step().await.map_err(failed)? {
@@ -273,7 +271,7 @@ async fn verify_history(job: &BackupJob, node: &Node, trial: &mut TrialResult) -
 }
 
 /// Moves the verified profile into place. An existing profile is stopped and set aside only now, and comes back on failure.
-async fn take_place(job: &BackupJob, scratch: &Scratch, consent: Option<SetAsideConsent<'_>>) -> Result<(), Failure> {
+async fn take_place(job: &BackupJob, scratch: &Scratch, consent: Option<SetAsideConsent<'_>>) -> Result<(), Problem> {
     let Some(consent) = consent else { return block_in_place(|| move_into_place(job, scratch)) };
     job.until_signal(consent.stop()).await?;
     let kept = consent.set_aside(&job.directory)?;
@@ -288,7 +286,7 @@ async fn take_place(job: &BackupJob, scratch: &Scratch, consent: Option<SetAside
 }
 
 /// Gives the unpacked profile its name. Blocks.
-fn move_into_place(job: &BackupJob, scratch: &Scratch) -> Result<(), Failure> {
+fn move_into_place(job: &BackupJob, scratch: &Scratch) -> Result<(), Problem> {
     job.check_not_interrupted().map_err(|_| interrupted())?;
     // Neither removing nor renaming replaces a folder with content, so a profile that was made meanwhile is safe.
     let freed = match fs::remove_dir(&job.directory) {
@@ -297,7 +295,7 @@ fn move_into_place(job: &BackupJob, scratch: &Scratch) -> Result<(), Failure> {
     };
     if let Err(error) = freed.and_then(|()| fs::rename(scratch.path().join(UNPACKED), &job.directory)) {
         let taken = format!("profile `{}` was created meanwhile: restore again, with --set-aside", job.profile);
-        return Err(if is_taken(job) { Failure::usage(taken) } else { write_failure(job, &error) });
+        return Err(if is_taken(job) { Problem::usage(taken) } else { write_failure(job, &error) });
     }
     // The data directory may be new, too.
     for folder in job.directory.ancestors().take(2) {

@@ -11,15 +11,15 @@ use distchat_client::features::backup::record::{self, BackupRecord};
 use distchat_client::features::devices::old_key::{RETIRING_FILE, retired_profiles};
 use distchat_client::features::files::secrets::{check_no_profile, is_backup};
 use distchat_client::model::report::{BackupReport, Report};
-use distchat_client::rpc::exit::{DAMAGED, Failure, NOTHING};
 use distchat_node::durable::sync_name;
-use distchat_node::inspect;
+use distchat_node::{Code, inspect};
 use tokio::task::block_in_place;
 
 use super::archive::{BackupWriter, Label};
 use super::scratch::Scratch;
 use super::{BackupJob, FILES, HISTORY, KEY, blocking, has_key_of};
 use crate::cli::commands::progress::ProgressDisplay;
+use distchat_client::rpc::Problem;
 
 /// Save your whole profile to a file.
 ///
@@ -48,7 +48,7 @@ struct ProfileFile {
 }
 
 impl Backup {
-    pub(in crate::cli) async fn run(self, job: BackupJob, reports: &mut Vec<Report>) -> Result<(), Failure> {
+    pub(in crate::cli) async fn run(self, job: BackupJob, reports: &mut Vec<Report>) -> Result<(), Problem> {
         block_in_place(|| self.check(&job))?;
         reports.extend(blocking(move || self.write(&job)).await?);
         Ok(())
@@ -79,7 +79,7 @@ impl Backup {
         is_retiring.then_some("has your old key, which is needed until `retire` is finished: choose another name")
     }
 
-    fn write(&self, job: &BackupJob) -> Result<Vec<Report>, Failure> {
+    fn write(&self, job: &BackupJob) -> Result<Vec<Report>, Problem> {
         let write_failure = |error: io::Error| self.write_failure(&error);
         let scratch = Scratch::beside(&self.file).map_err(write_failure)?;
         let time = clock::rfc3339(jiff::Timestamp::now().as_millisecond().cast_unsigned());
@@ -131,7 +131,7 @@ impl Backup {
     }
 
     /// Lists the files to back up, beginning with the copy of the history.
-    fn sources(&self, job: &BackupJob, history: Option<PathBuf>) -> Result<Vec<ProfileFile>, Failure> {
+    fn sources(&self, job: &BackupJob, history: Option<PathBuf>) -> Result<Vec<ProfileFile>, Problem> {
         let mut sources = Vec::new();
         if let Some(path) = history {
             sources.push(ProfileFile { name: PathBuf::from(HISTORY), path });
@@ -147,11 +147,11 @@ impl Backup {
     }
 
     /// Refuses what is known to be wrong before any work is done.
-    fn check(&self, job: &BackupJob) -> Result<(), Failure> {
+    fn check(&self, job: &BackupJob) -> Result<(), Problem> {
         let key = job.directory.join(KEY);
         if !key.try_exists().map_err(|error| read_failure(&key, &error))? {
             let message = format!("there is no profile `{}` in {}", job.profile, job.directory.display());
-            return Err(Failure { message, code: NOTHING });
+            return Err(Problem { message, code: Code::NoSuchProfile });
         }
         let folder = self.file.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
         let folder = folder.canonicalize().map_err(|error| self.write_failure(&error))?;
@@ -173,11 +173,11 @@ impl Backup {
         } else {
             return Ok(());
         };
-        Err(Failure::usage(format!("{} {why}", self.file.display())))
+        Err(Problem::usage(format!("{} {why}", self.file.display())))
     }
 
     /// Returns the copy, if there is a history.
-    fn copy_history(&self, job: &BackupJob, scratch: &Scratch) -> Result<Option<PathBuf>, Failure> {
+    fn copy_history(&self, job: &BackupJob, scratch: &Scratch) -> Result<Option<PathBuf>, Problem> {
         let history = job.directory.join(HISTORY);
         let copy = scratch.path().join(HISTORY);
         // The size is a placeholder that selects the style with a bar. `goes_on` sets the real size.
@@ -193,7 +193,7 @@ impl Backup {
                     "the history {} cannot be copied ({error}): stop distchat, run `distchat verify`, and try again",
                     history.display()
                 );
-                Err(Failure { message, code: DAMAGED })
+                Err(Problem { message, code: Code::Damaged })
             }
             Err(error) => Err(self.write_failure(&format!("{HISTORY}: {error}"))),
         }
@@ -206,7 +206,7 @@ impl Backup {
         folder: &Path,
         skipped: &[PathBuf],
         found: &mut Vec<ProfileFile>,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), Problem> {
         let path = profile.join(folder);
         let failed = |error: io::Error| read_failure(&path, &error);
         for entry in fs::read_dir(&path).map_err(failed)? {
@@ -243,8 +243,8 @@ impl Backup {
         renamed.and_then(|()| sync_name(&self.file))
     }
 
-    fn write_failure(&self, error: &dyn std::fmt::Display) -> Failure {
-        Failure::unexpected(format!("{} was not written: {error}", self.file.display()))
+    fn write_failure(&self, error: &dyn std::fmt::Display) -> Problem {
+        Problem::unexpected(format!("{} was not written: {error}", self.file.display()))
     }
 }
 
@@ -272,8 +272,8 @@ fn retiring_notice(profile: &Path) -> Option<Report> {
     Some(Report::Notice(text.to_owned()))
 }
 
-fn read_failure(path: &Path, error: &io::Error) -> Failure {
-    Failure::unexpected(format!("{} cannot be read: {error}", path.display()))
+fn read_failure(path: &Path, error: &io::Error) -> Problem {
+    Problem::unexpected(format!("{} cannot be read: {error}", path.display()))
 }
 
 /// Whether an entry of a profile belongs to a running node, is unfinished, or is built anew. The history is copied on its own.

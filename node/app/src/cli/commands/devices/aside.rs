@@ -5,12 +5,13 @@ use std::path::{Path, PathBuf};
 
 use distchat_client::features::service::Service;
 use distchat_client::model::question::{self, Question};
-use distchat_client::rpc::exit::Failure;
 use distchat_node::durable::sync_name;
 use tokio::task::block_in_place;
 
 use crate::cli::commands::linking::free_path;
 use crate::cli::commands::service::{NodelessContext, call_service, handle, report};
+use distchat_client::rpc::Problem;
+use distchat_node::Code;
 
 /// The user's consent to stop the background program, and to put another profile in the place of this one.
 pub(in crate::cli) struct SetAsideConsent<'a> {
@@ -18,8 +19,8 @@ pub(in crate::cli) struct SetAsideConsent<'a> {
     service: Service,
     /// `link` or `restore`.
     verb: &'static str,
-    /// The exit code of a refusal.
-    code: u8,
+    /// The code of a refusal.
+    code: Code,
 }
 
 impl<'a> SetAsideConsent<'a> {
@@ -28,9 +29,9 @@ impl<'a> SetAsideConsent<'a> {
         context: &'a NodelessContext<'a>,
         verb: &'static str,
         has_set_aside_flag: bool,
-        code: u8,
-    ) -> Result<Self, Failure> {
-        let service = block_in_place(|| handle(context.args)).map_err(|failure| Failure { code, ..failure })?;
+        code: Code,
+    ) -> Result<Self, Problem> {
+        let service = block_in_place(|| handle(context.args)).map_err(|failure| Problem { code, ..failure })?;
         let is_running = block_in_place(|| service.is_running());
         let consent = Self { context, service, verb, code };
         let name = &context.args.name;
@@ -44,11 +45,11 @@ impl<'a> SetAsideConsent<'a> {
             return Ok(consent);
         }
         let message = format!("{fact}: add --set-aside to {steps}. To use both, choose another --name");
-        Err(Failure { message, code })
+        Err(Problem { message, code })
     }
 
     /// Fails if the profile is held by anything but the background program, such as a chat. Only the user may end that.
-    fn check_no_other_holder(&self) -> Result<(), Failure> {
+    fn check_no_other_holder(&self) -> Result<(), Problem> {
         let Some(holder) = block_in_place(|| self.service.other_holder()) else { return Ok(()) };
         let name = &self.context.args.name;
         let remedy = holder.remedy();
@@ -57,11 +58,11 @@ impl<'a> SetAsideConsent<'a> {
              profile under another name",
             self.verb
         );
-        Err(Failure { message, code: self.code })
+        Err(Problem { message, code: self.code })
     }
 
     /// Stops the background program. Fails if another process still holds the profile.
-    pub(in crate::cli) async fn stop(&self) -> Result<(), Failure> {
+    pub(in crate::cli) async fn stop(&self) -> Result<(), Problem> {
         if call_service(&self.service, Service::is_running).await? {
             call_service(&self.service, Service::stop).await??;
             let open = report::command("open", self.context.args);
@@ -71,10 +72,10 @@ impl<'a> SetAsideConsent<'a> {
     }
 
     /// Renames the stopped profile, and returns its new path.
-    pub(in crate::cli) fn set_aside(&self, place: &Path) -> Result<PathBuf, Failure> {
+    pub(in crate::cli) fn set_aside(&self, place: &Path) -> Result<PathBuf, Problem> {
         let kept = block_in_place(|| free_path(place, &format!("before-{}", self.verb)));
         let renamed = block_in_place(|| fs::rename(place, &kept).and_then(|()| sync_name(&kept)));
-        renamed.map_err(|error| Failure::unexpected(format!("{} cannot be set aside: {error}", place.display())))?;
+        renamed.map_err(|error| Problem::unexpected(format!("{} cannot be set aside: {error}", place.display())))?;
         let name = kept.file_name().unwrap_or_default().to_string_lossy();
         let command = |words: &str| report::command_for(&name, words, self.context.args);
         self.context.notice(&format!("after the {}, {} opens the profile that was here", self.verb, command("open")));
@@ -96,7 +97,7 @@ pub(super) struct Aside {
 }
 
 impl Aside {
-    pub(super) fn new(place: PathBuf, consent: &SetAsideConsent<'_>) -> Result<Self, Failure> {
+    pub(super) fn new(place: PathBuf, consent: &SetAsideConsent<'_>) -> Result<Self, Problem> {
         let kept = consent.set_aside(&place)?;
         Ok(Self { place, kept, has_failed: false })
     }

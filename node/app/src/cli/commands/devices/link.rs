@@ -9,9 +9,8 @@ use distchat_client::features::devices::giving::{self, MAX_GRANTED_ROOMS};
 use distchat_client::features::devices::report::DeviceReport;
 use distchat_client::model::question::{self, Question};
 use distchat_client::model::report::Report;
-use distchat_client::rpc::exit::{Failure, IN_USE};
 use distchat_client::rpc::{Client, Problem};
-use distchat_node::{Builder, Config, DeviceError, LinkCode, LinkState, Linked};
+use distchat_node::{Builder, Code, Config, DeviceError, LinkCode, LinkState, Linked};
 use tokio::time::sleep;
 
 use super::aside::{Aside, SetAsideConsent};
@@ -56,7 +55,7 @@ impl Link {
         &mut self,
         config: Config,
         context: &NodelessContext<'_>,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), Problem> {
         let diagnostics = context.diagnostics;
         let text = match &self.code[..] {
             [] => return Ok(()),
@@ -70,8 +69,8 @@ impl Link {
         let link = || Box::pin(Builder::from(config.clone()).link(&code, self.timeout, asking));
         self.linked = Some(match link().await {
             // The profile has been used, or is running. Try again once it is out of the way.
-            Err(obstacle @ (DeviceError::Used(_) | DeviceError::Start(IN_USE, _))) => {
-                let refusal_code = Failure::from(obstacle).code;
+            Err(obstacle @ (DeviceError::Used(_) | DeviceError::Start(Code::InUse, _))) => {
+                let refusal_code = Problem::from(obstacle).code;
                 let consent = SetAsideConsent::ask(context, "link", self.set_aside, refusal_code).await?;
                 consent.stop().await?;
                 let mut aside = Aside::new(super::retire::profile_directory(&config)?, &consent)?;
@@ -85,7 +84,7 @@ impl Link {
         Ok(())
     }
 
-    pub(in crate::cli::commands) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+    pub(in crate::cli::commands) async fn run(&self, context: &mut Context) -> Result<(), Problem> {
         match &self.linked {
             Some(linked) => self.catch_up(context, linked).await,
             None => self.offer(context).await,
@@ -93,7 +92,7 @@ impl Link {
     }
 
     /// On the old device: shows a code, asks the user, and stays until the new device has caught up.
-    async fn offer(&self, context: &mut Context) -> Result<(), Failure> {
+    async fn offer(&self, context: &mut Context) -> Result<(), Problem> {
         let node = context.client.clone();
         context.say(&Report::Device(DeviceReport::Code(node.offer_link().await?))).await?;
         let (name, host) = loop {
@@ -102,10 +101,9 @@ impl Link {
                 Some(LinkState::Asking { name, host }) => break (name, host),
                 _ => {
                     return Err(Problem::new(
-                        "link-expired",
+                        Code::LinkExpired,
                         "the code has expired, so no device was linked: `distchat link` shows a new one",
-                    )
-                    .into());
+                    ));
                 }
             }
         };
@@ -126,14 +124,14 @@ impl Link {
             let why = format!(
                 "{name} has not confirmed the link. If it worked, `distchat devices` lists it once both are online"
             );
-            return Err(Failure::unconfirmed(why));
+            return Err(Problem::unconfirmed(why));
         };
         context.say_if_read(&Report::Device(DeviceReport::Linked { name, author: node.author() })).await?;
-        Ok(giving::serve(&node, id).await?)
+        giving::serve(&node, id).await
     }
 
     /// On the new device, which has the key by now: copies decisions, teams, rooms and files.
-    async fn catch_up(&self, context: &mut Context, linked: &Linked) -> Result<(), Failure> {
+    async fn catch_up(&self, context: &mut Context, linked: &Linked) -> Result<(), Problem> {
         let node = context.client.clone();
         let linger = context.args.linger;
         // If another process runs the node, the states of its rooms stay current only during a subscription.
@@ -149,14 +147,14 @@ impl Link {
         if !missing.is_empty() {
             let remedy = format!("before you wipe {}, `export` or `get` there what you need", linked.from);
             let missing = missing.join(", ");
-            return Err(Failure::unconfirmed(format!("linked, but not copied to this device: {missing}; {remedy}")));
+            return Err(Problem::unconfirmed(format!("linked, but not copied to this device: {missing}; {remedy}")));
         }
         Ok(())
     }
 }
 
 /// Opens the rooms that the new device will copy.
-async fn open_rooms_to_copy(context: &mut Context, node: &Client) -> Result<(), Failure> {
+async fn open_rooms_to_copy(context: &mut Context, node: &Client) -> Result<(), Problem> {
     let to_copy = giving::rooms_to_copy(node).await?;
     if to_copy.omits_left {
         let notice = format!(
@@ -170,7 +168,7 @@ async fn open_rooms_to_copy(context: &mut Context, node: &Client) -> Result<(), 
     Ok(())
 }
 
-async fn read_code(context: &NodelessContext<'_>) -> Result<String, Failure> {
+async fn read_code(context: &NodelessContext<'_>) -> Result<String, Problem> {
     let is_unfinished = |text: &str| LinkCode::read(text).is_none() && !has_typo(text);
     let expected = Expected { what: "code", hint: ", and press Enter", is_unfinished, drains_pipe: false };
     let prompt = async |text: String| {

@@ -21,10 +21,9 @@ use distchat_client::features::private::report::{PrivateReport, moved_on};
 use distchat_client::features::private::roll::Roll;
 use distchat_client::model::question::{Consent, Question};
 use distchat_client::model::report::Report;
-use distchat_client::rpc::exit::{Failure, IN_USE};
 use distchat_client::rpc::{Client, FrontEnd, Problem};
 use distchat_node::{
-    AuthorId, Builder, Config, DeviceError, Exclusion, Member, Move, Node, Person, RoomName, Secret, Timestamp,
+    AuthorId, Builder, Code, Config, DeviceError, Exclusion, Member, Move, Node, Person, RoomName, Secret, Timestamp,
 };
 use futures::future::join_all;
 use tokio::task::block_in_place;
@@ -70,18 +69,18 @@ fn with_profile(config: &Config, profile: String) -> Config {
     Config { profile, ..config.clone() }
 }
 
-pub(super) fn profile_directory(config: &Config) -> Result<PathBuf, Failure> {
+pub(super) fn profile_directory(config: &Config) -> Result<PathBuf, Problem> {
     Ok(config.directory().map_err(DeviceError::from)?.ok_or(DeviceError::InMemory)?)
 }
 
 impl Retire {
     /// Carries out the four steps. `context` comes with the profile's node, started offline, and is given other nodes on the way.
-    pub(in crate::cli::commands) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+    pub(in crate::cli::commands) async fn run(&self, context: &mut Context) -> Result<(), Problem> {
         let config = crate::cli::config(&context.args);
         let directory = profile_directory(&config)?;
         if let Some(process) = context.client.attached_to() {
             let message = format!("profile `{}` is in use by process {process}: stop that first", config.profile);
-            return Err(Failure { message, code: IN_USE });
+            return Err(Problem { message, code: Code::InUse });
         }
         let (mut retiring, is_resumed) = Box::pin(self.swap_in_new_key(context, &config, &directory)).await?;
         let old = retiring.old;
@@ -139,11 +138,11 @@ impl Retire {
         if matches!(teams, TeamsOutcome::Waiting) {
             let advice = super::teams::waiting_advice(context, retiring.waiting_teams());
             if failed.is_empty() {
-                return Err(Failure::unconfirmed(advice));
+                return Err(Problem::unconfirmed(advice));
             }
             failed.push(advice);
         }
-        if failed.is_empty() { Ok(()) } else { Err(Failure::unexpected(failed.join("; "))) }
+        if failed.is_empty() { Ok(()) } else { Err(Problem::unexpected(failed.join("; "))) }
     }
 
     fn caution(&self, context: &Context) -> Caution {
@@ -162,7 +161,7 @@ impl Retire {
         context: &mut Context,
         config: &Config,
         directory: &Path,
-    ) -> Result<(Retiring, bool), Failure> {
+    ) -> Result<(Retiring, bool), Problem> {
         let next = with_profile(config, format!("{}.next", config.profile));
         let next_directory = profile_directory(&next)?;
 
@@ -202,7 +201,7 @@ impl Retire {
         retiring: &mut Retiring,
         mut latest: BTreeMap<RoomName, LatestRoom>,
         directory: &Path,
-    ) -> Result<Vec<String>, Failure> {
+    ) -> Result<Vec<String>, Problem> {
         let old = retiring.old;
         let new = retiring.new;
         let mut failed = Vec::new();
@@ -224,7 +223,7 @@ impl Retire {
     }
 
     /// Explains, and returns the key once the user has agreed to retire it.
-    async fn ask(&self, context: &mut Context) -> Result<AuthorId, Failure> {
+    async fn ask(&self, context: &mut Context) -> Result<AuthorId, Problem> {
         for line in RETIRING.lines() {
             context.notice(line.to_owned()).await?;
         }
@@ -258,7 +257,7 @@ impl Retire {
         context: &mut Context,
         config: &Config,
         next: &Config,
-    ) -> Result<(AuthorId, Vec<PendingRoom>), Failure> {
+    ) -> Result<(AuthorId, Vec<PendingRoom>), Problem> {
         let envelopes = !context.args.no_envelopes;
         let offline = async |config: &Config| -> Result<Node, DeviceError> {
             Ok(Builder::from(config.clone()).offline(true).conversations(true).envelopes(envelopes).start().await?)
@@ -278,10 +277,10 @@ impl Retire {
         tokio::join!(old.shutdown(), new.shutdown());
         // Pass on the old node's warnings, except the expected one about this retirement.
         while let Some(update) = notices.next().await {
-            if let Some(distchat_node::Event::Warning { code, message }) = update.into_event()
+            if let distchat_node::Update::Warning { code, .. } = &update
                 && code != "key-retired"
             {
-                context.say_if_read(&Report::Error { code: code.to_string().into(), message }).await?;
+                context.say_if_read(&Report::Event(update)).await?;
             }
         }
         Ok((new.author(), rooms?))
@@ -292,7 +291,7 @@ impl Retire {
         &self,
         context: &mut Context,
         rooms: Vec<RoomName>,
-    ) -> Result<BTreeMap<RoomName, LatestRoom>, Failure> {
+    ) -> Result<BTreeMap<RoomName, LatestRoom>, Problem> {
         let mut latest = BTreeMap::new();
         for room in rooms {
             match self.catch_up(context, &room).await {
@@ -306,7 +305,7 @@ impl Retire {
     }
 
     /// Joins the successors that other members have made meanwhile. Only the old profile has their invitations.
-    async fn catch_up(&self, context: &mut Context, room: &RoomName) -> Result<LatestRoom, Failure> {
+    async fn catch_up(&self, context: &mut Context, room: &RoomName) -> Result<LatestRoom, Problem> {
         let node = context.client.clone();
         let first_invitation = node.invitation(room.clone()).await?;
         loop {
@@ -338,7 +337,7 @@ impl Retire {
         }
         let lacks_own_successor =
             node.moves().await?.iter().any(|moved| moved.room == *room && moved.by.author == node.author());
-        let candidates = node.candidates(room, &[], &[]).await?;
+        let candidates = node.candidates(room.clone(), Vec::new(), Vec::new()).await?;
         Ok(LatestRoom { invitation: node.invitation(room.clone()).await?, candidates, lacks_own_successor })
     }
 
@@ -350,7 +349,7 @@ impl Retire {
         invited: Vec<Person>,
         latest: Option<LatestRoom>,
         retiring: &Retiring,
-    ) -> Result<Result<(), Problem>, Failure> {
+    ) -> Result<Result<(), Problem>, Problem> {
         let roll = match members_to_invite(context, room, invited, latest, retiring).await {
             Ok(roll) => roll,
             Err(problem) => return Ok(Err(problem)),
@@ -359,7 +358,7 @@ impl Retire {
             tell(context, roll.reports(|members| PrivateReport::Remaining { room: room.clone(), members })).await?;
             let question = Question::yes_or_no("invite these people to the new room?", Consent::Required);
             if !roll.members.is_empty() && !context.agrees(&question).await? {
-                return Ok(Err(Problem::new("held-back", "you have not agreed to a new room")));
+                return Ok(Err(Problem::new(Code::HeldBack, "you have not agreed to a new room")));
             }
         }
         let reports = match roll.replace(&context.client, room.clone()).await {
@@ -405,7 +404,7 @@ async fn members_to_invite(
     }
     node.open_room(room).await?;
     let removed_authors: Vec<_> = removed.iter().map(|(member, _)| member.author).collect();
-    let mut candidates = node.candidates(room, &removed_authors, &others).await?;
+    let mut candidates = node.candidates(room.clone(), removed_authors.clone(), others.clone()).await?;
     candidates.retain(|(member, _)| member.author != retiring.old);
     // The new key is in no team yet, so only the old profile knew who has left one.
     for (member, exclusion) in &mut candidates {
@@ -444,12 +443,12 @@ fn still_readable_warning(room: &RoomName, old: AuthorId) -> String {
     format!("your old key can still read {room}: `distchat remove {room} {}` removes it", old.short())
 }
 
-async fn start(context: &Context, profile: String) -> Result<Client, Failure> {
+async fn start(context: &Context, profile: String) -> Result<Client, Problem> {
     Ok(Client::open(crate::cli::builder(&context.args).profile(profile), FrontEnd::Command).await?)
 }
 
 /// Opens the user's rooms, and waits until the members who are online have synced, and so have the retirement.
-async fn spread_retirement(context: &Context) -> Result<(), Failure> {
+async fn spread_retirement(context: &Context) -> Result<(), Problem> {
     let node = &context.client;
     for room in node.rooms_for_devices().await? {
         node.visit_room(&room).await?;
@@ -460,7 +459,7 @@ async fn spread_retirement(context: &Context) -> Result<(), Failure> {
     Ok(())
 }
 
-async fn tell(context: &mut Context, reports: Vec<PrivateReport>) -> Result<(), Failure> {
+async fn tell(context: &mut Context, reports: Vec<PrivateReport>) -> Result<(), Problem> {
     for report in reports {
         context.say_if_read(&Report::Private(report)).await?;
     }

@@ -5,12 +5,12 @@ use std::io::{self, ErrorKind};
 use std::path::Path;
 
 use distchat_client::features::devices::old_key::RETIRING_FILE as FILE;
-use distchat_client::rpc::exit::Failure;
 use distchat_node::durable::{self, sync_name};
 use distchat_node::{Acquaintance, AuthorId, Person, RoomName, inspect};
 use serde::{Deserialize, Serialize};
 
 use crate::cli::commands::linking::free_path;
+use distchat_client::rpc::Problem;
 
 /// The remembered addresses. Without them, members on other networks would not hear of the retirement.
 const ADDRESSES: &str = "addresses.cbor";
@@ -39,8 +39,8 @@ pub(super) struct PendingRoom {
     pub(super) invited: Vec<Person>,
 }
 
-fn failed(path: &Path) -> impl FnOnce(io::Error) -> Failure {
-    move |error| Failure::unexpected(format!("your key is only partly replaced: {}: {error}", path.display()))
+fn failed(path: &Path) -> impl FnOnce(io::Error) -> Problem {
+    move |error| Problem::unexpected(format!("your key is only partly replaced: {}: {error}", path.display()))
 }
 
 /// Takes disappearing files and messages out of the old profile, which might never run again to erase them. The new profile
@@ -71,7 +71,7 @@ impl Retiring {
         self.rooms.iter().flat_map(|room| RoomName::parse_local(&room.alias)).collect()
     }
 
-    pub(super) fn read(profile: &Path) -> Result<Option<Self>, Failure> {
+    pub(super) fn read(profile: &Path) -> Result<Option<Self>, Problem> {
         let path = profile.join(FILE);
         match fs::read(&path) {
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
@@ -87,7 +87,7 @@ impl Retiring {
         former_colleagues: Vec<Acquaintance>,
         profile: &Path,
         next: &Path,
-    ) -> Result<Self, Failure> {
+    ) -> Result<Self, Problem> {
         if profile.join(ADDRESSES).exists() {
             fs::copy(profile.join(ADDRESSES), next.join(ADDRESSES)).map_err(failed(next))?;
         }
@@ -105,7 +105,7 @@ impl Retiring {
     }
 
     /// Moves `profile` aside, and gives `next` its name.
-    pub(super) fn swap(profile: &Path, next: &Path) -> Result<(), Failure> {
+    pub(super) fn swap(profile: &Path, next: &Path) -> Result<(), Problem> {
         hand_over_expiring(profile, next).map_err(failed(profile))?;
         // This is usually `old_profile`. But after a crash between the two renames that name is taken, and `profile` is an
         // empty one that the repeated command has created.
@@ -118,7 +118,7 @@ impl Retiring {
         Some((RoomName::parse_local(alias).ok()?, invited.clone()))
     }
 
-    pub(super) fn mark_room_done(&mut self, profile: &Path) -> Result<(), Failure> {
+    pub(super) fn mark_room_done(&mut self, profile: &Path) -> Result<(), Problem> {
         self.rooms.pop();
         self.write(profile)
     }
@@ -140,17 +140,17 @@ impl Retiring {
         &self.teams
     }
 
-    pub(super) fn set_waiting_teams(&mut self, teams: Vec<String>, profile: &Path) -> Result<(), Failure> {
+    pub(super) fn set_waiting_teams(&mut self, teams: Vec<String>, profile: &Path) -> Result<(), Problem> {
         self.teams = teams;
         self.write(profile)
     }
 
-    pub(super) fn end(profile: &Path) -> Result<(), Failure> {
+    pub(super) fn end(profile: &Path) -> Result<(), Problem> {
         let path = profile.join(FILE);
         fs::remove_file(&path).and_then(|()| sync_name(&path)).map_err(failed(&path))
     }
 
-    fn write(&self, profile: &Path) -> Result<(), Failure> {
+    fn write(&self, profile: &Path) -> Result<(), Problem> {
         let path = profile.join(FILE);
         self.replace_file(&path).map_err(failed(&path))
     }

@@ -9,10 +9,10 @@ use distchat_client::features::devices::old_key;
 use distchat_client::features::private::report::person;
 use distchat_client::features::team::sync;
 use distchat_client::model::question::{Consent, Question};
-use distchat_client::rpc::exit::Failure;
 use distchat_node::{AuthorId, Builder, Config, DeviceError, OutdatedTeam, Role};
 
 use crate::cli::commands::{Context, service};
+use distchat_client::rpc::Problem;
 
 /// How long a linked or restored profile looks for members, unless `--linger` is longer.
 const MEMBER_WAIT: Duration = Duration::from_secs(10);
@@ -38,7 +38,7 @@ pub(super) struct Unfinished {
 }
 
 /// Tells an admin what no waiting can prevent: members shut a retired key out at once, however little they know.
-pub(super) async fn warn_admin(context: &mut Context) -> Result<(), Failure> {
+pub(super) async fn warn_admin(context: &mut Context) -> Result<(), Problem> {
     let teams = context.client.teams().await?;
     for team in teams {
         if team.role != Some(Role::Admin) {
@@ -61,7 +61,7 @@ pub(super) async fn retire(
     old: Config,
     new: Config,
     caution: Caution,
-) -> Result<Unfinished, Failure> {
+) -> Result<Unfinished, Problem> {
     let teams = context.client.teams().await?;
     for team in &teams {
         sync::catch_up(&context.client, &team.name, context.args.linger).await?;
@@ -102,7 +102,7 @@ pub(super) async fn retire(
 }
 
 /// Asks or warns the user, and returns whether the old key leaves the team all the same.
-async fn decide(context: &mut Context, team: &OutdatedTeam, caution: Caution) -> Result<bool, Failure> {
+async fn decide(context: &mut Context, team: &OutdatedTeam, caution: Caution) -> Result<bool, Problem> {
     let name = &team.name;
     let witness = team.witness.as_ref().map(person);
     let warning = match (witness, caution) {
@@ -139,7 +139,7 @@ pub(super) fn waiting_advice(context: &Context, waiting: &[String]) -> String {
 }
 
 /// Gives the new key's node time to tell the members, and says what is left to do.
-pub(super) async fn report(context: &mut Context, old: AuthorId, awaiting_handover: &[String]) -> Result<(), Failure> {
+pub(super) async fn report(context: &mut Context, old: AuthorId, awaiting_handover: &[String]) -> Result<(), Problem> {
     let new = context.client.author();
     let known = context.client.acquaintances(vec![old]).await?;
     let nick = known.into_iter().find_map(|known| known.person.nick);

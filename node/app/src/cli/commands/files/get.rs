@@ -12,9 +12,8 @@ use distchat_client::features::files::batch::Batch;
 use distchat_client::features::files::find::{self, RequestedFiles};
 use distchat_client::features::files::get::SaveTarget;
 use distchat_client::features::files::{TransferProgress, blocking, no_holder_report};
-use distchat_client::rpc::exit::Failure;
 use distchat_client::rpc::{Problem, Room};
-use distchat_node::{FileState, RoomName, RoomState, SharedFile, SyncState};
+use distchat_node::{Code, FileState, RoomName, RoomState, SharedFile, SyncState};
 use futures::FutureExt;
 use tokio::sync::Notify;
 
@@ -57,7 +56,7 @@ pub(crate) struct Get {
 }
 
 impl Get {
-    pub(in crate::cli::commands) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+    pub(in crate::cli::commands) async fn run(&self, context: &mut Context) -> Result<(), Problem> {
         let mut batch = None;
         let getting = Box::pin(self.get(context, &mut batch));
         let in_time = tokio::time::timeout(self.timeout.unwrap_or(Duration::MAX), getting).await;
@@ -66,11 +65,16 @@ impl Get {
         }
         let names = batch.as_ref().map_or_else(|| "anything".to_owned(), Batch::unfinished_names);
         let why = format!("the time is up before {names} could be saved; the next `get` goes on from what has arrived");
-        Err(Failure::unconfirmed(why))
+        Err(Problem::unconfirmed(why))
+    }
+
+    /// Blocks.
+    pub(in crate::cli) fn writes_to_stdout(&self) -> bool {
+        matches!(SaveTarget::at(self.output.clone()), Ok(SaveTarget::Stdout))
     }
 
     /// Keeps its batch in `begun`, which shows what is left if the time runs out.
-    async fn get(&self, context: &mut Context, begun: &mut Option<Batch>) -> Result<(), Failure> {
+    async fn get(&self, context: &mut Context, begun: &mut Option<Batch>) -> Result<(), Problem> {
         let output = self.output.clone();
         let save_to = blocking(move || SaveTarget::at(output)).await?;
         // This is asked first, because the visit opens the room.
@@ -88,7 +92,7 @@ impl Get {
         }
         batch.finish()?;
         match missing_days {
-            Some(missing_days) => Err(Failure::unconfirmed(missing_days)),
+            Some(missing_days) => Err(Problem::unconfirmed(missing_days)),
             None => Ok(()),
         }
     }
@@ -107,7 +111,7 @@ impl Get {
         batch: &mut Batch,
         file: SharedFile,
         is_quiet: bool,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), Problem> {
         // The callback cannot await, so it signals to the loop below that no connected peer has the file.
         let no_holder = Notify::new();
         let mut bars = Bars::new(&file.name, Some(file.size));
@@ -145,7 +149,9 @@ impl Get {
         }
         // `unread` means that the reader of stdout has gone, which is no error.
         let reports =
-            saved.map_err(|problem| if problem.code == "unread" { Failure::unread() } else { problem.into() })?;
+            saved.map_err(
+                |problem| if problem.code == Code::Unread { Problem::already_told(Code::Unread) } else { problem },
+            )?;
         for report in reports {
             context.say_if_read(&report.into()).await?;
         }
@@ -159,7 +165,7 @@ impl Get {
         room: &Room,
         save_to: &SaveTarget,
         is_up_to_date: bool,
-    ) -> Result<RequestedFiles, Failure> {
+    ) -> Result<RequestedFiles, Problem> {
         let are_ids = |wanted: &RequestedFiles| {
             let is_id = |id: &String| wanted.files.iter().any(|status| status.file.key.id.to_string().starts_with(id));
             !self.which.is_empty() && self.which.iter().all(is_id)
@@ -191,18 +197,17 @@ impl Get {
         {
             tracing::info!(%problem, "the fetch of a file that is no longer meant is not cancelled");
         }
-        let Err(why) = caught_up else { return Ok(wanted?) };
+        let Err(why) = caught_up else { return wanted };
         let behind = catch_up::behind(why).message;
         match wanted {
-            Ok(_) if self.may_be_behind(context) => Err(Failure::unconfirmed(behind)),
+            Ok(_) if self.may_be_behind(context) => Err(Problem::unconfirmed(behind)),
             Ok(wanted) => {
                 context.notice(behind).await?;
                 Ok(wanted)
             }
-            Err(problem) => {
-                let mut failure = Failure::from(problem);
-                failure.message += &format!("; {behind}");
-                Err(failure)
+            Err(mut problem) => {
+                problem.message += &format!("; {behind}");
+                Err(problem)
             }
         }
     }

@@ -12,7 +12,6 @@ use distchat_client::features::files::deposit;
 use distchat_client::features::files::report::FileReport;
 use distchat_client::model::command::{Command, Listing};
 use distchat_client::model::report::Report;
-use distchat_client::rpc::exit::Failure;
 use distchat_node::RoomName;
 
 pub(crate) use self::get::Get;
@@ -20,6 +19,7 @@ pub(crate) use self::share::Share;
 use super::Context;
 use super::catch_up::CatchUp;
 use super::progress::ProgressDisplay;
+use distchat_client::rpc::Problem;
 
 /// How long a command that posts waits for earlier files. It is enough for a relay to say which ones it lacks.
 pub(super) const BRIEF_WAIT: Duration = Duration::from_millis(250);
@@ -46,7 +46,7 @@ impl List {
 }
 
 /// Waits up to `time` for the files that are on their way to a relay, and names those that stay behind.
-pub(super) async fn finish_deposits(context: &mut Context, time: Duration) -> Result<(), Failure> {
+pub(super) async fn finish_deposits(context: &mut Context, time: Duration) -> Result<(), Problem> {
     let warning = Box::pin(deposit::finish_or_warn(&context.client, time)).await;
     match warning {
         Some(warning) => context.notice(warning).await,
@@ -54,7 +54,7 @@ pub(super) async fn finish_deposits(context: &mut Context, time: Duration) -> Re
     }
 }
 
-async fn report_file(context: &mut Context, report: FileReport) -> Result<(), Failure> {
+async fn report_file(context: &mut Context, report: FileReport) -> Result<(), Problem> {
     context.say_if_read(&Report::File(report.into())).await
 }
 

@@ -13,13 +13,11 @@ use distchat_client::features::files::selection::{self, Notes, ShareFilter};
 use distchat_client::features::files::source::{self, PositionRule, ShareSource};
 use distchat_client::features::files::{blocking, share};
 use distchat_client::features::handover::Keeper;
-use distchat_client::features::private::via::mailbox;
 use distchat_client::model::command::Command;
 use distchat_client::model::policy::WaitPolicy;
 use distchat_client::model::question::{Consent, Question};
-use distchat_client::rpc::exit::Failure;
 use distchat_client::rpc::{Problem, Room};
-use distchat_node::{AUTO_FETCH, AuthorId, ByteSize, FileStatus, Key, RoomName, SharedFile};
+use distchat_node::{AUTO_FETCH, AuthorId, ByteSize, Code, FileStatus, Key, RoomName, SharedFile};
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
@@ -95,7 +93,7 @@ struct CheckedSources {
 }
 
 impl Share {
-    pub(in crate::cli::commands) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+    pub(in crate::cli::commands) async fn run(&self, context: &mut Context) -> Result<(), Problem> {
         let command = self.clone();
         let CheckedSources { mut sources, notices, position_doubt } =
             blocking(move || command.checked_sources()).await?;
@@ -131,7 +129,7 @@ impl Share {
     }
 
     /// Waits for members and for the relay, and says where the files are.
-    async fn pass_on(&self, context: &mut Context, room: &Room, files: Vec<SharedFile>) -> Result<(), Failure> {
+    async fn pass_on(&self, context: &mut Context, room: &Room, files: Vec<SharedFile>) -> Result<(), Problem> {
         let keys: Vec<Key> = files.iter().map(|file| file.key).collect();
         let begun = Instant::now();
         // Members come first, since one may leave again. The node deposits meanwhile.
@@ -155,8 +153,7 @@ impl Share {
             warnings::check_membership(&context.client, room.name()).await?;
         }
         let statuses = deposit::statuses(room, &keys).await?;
-        let has_holders = self.wait > 0 && confirmed.is_ok();
-        let verdict = Box::pin(verdict(room, &statuses, has_holders)).await;
+        let verdict = Box::pin(verdict(room, &statuses)).await;
         for status in statuses {
             let name = status.file.name.clone();
             let is_interrupted = ends_node && deposit::is_under_way(&status);
@@ -181,7 +178,7 @@ impl Share {
         room: &Room,
         source: ShareSource,
         cleared: &mut Vec<String>,
-    ) -> Result<SharedFile, Failure> {
+    ) -> Result<SharedFile, Problem> {
         let name = source.name.clone();
         let stop = CancellationToken::new();
         let mut bars = Bars::new(&name, source.size);
@@ -221,9 +218,9 @@ impl Share {
             }
             // No path, or only `-`.
             (Some(name), [] | [_]) => Ok((vec![ShareSource::stdin(name.clone(), filter)?], Notes::default())),
-            (Some(_), _) => Err(Problem::new("usage", "--as names one file, and several are given")),
+            (Some(_), _) => Err(Problem::new(Code::Usage, "--as names one file, and several are given")),
             (None, paths) if paths.iter().any(is_stdin) => {
-                Err(Problem::new("usage", "stdin needs a name: give --as NAME"))
+                Err(Problem::new(Code::Usage, "stdin needs a name: give --as NAME"))
             }
             (None, paths) => filter.select(paths),
         }
@@ -237,7 +234,7 @@ impl Share {
         room: &Room,
         file: &SharedFile,
         until: Option<Instant>,
-    ) -> Result<Vec<AuthorId>, Failure> {
+    ) -> Result<Vec<AuthorId>, Problem> {
         let name = &file.name;
         let size = ByteSize(file.size);
         let is_large = file.size > AUTO_FETCH;
@@ -255,10 +252,10 @@ impl Share {
         context.notice(format!("{why}, with /get or `distchat get`")).await?;
         let mut bars = Bars::new(name, None);
         bars.show("waiting for others to download", None);
-        Ok(share::holders(room, file, self.wait, until, holders).await?)
+        share::holders(room, file, self.wait, until, holders).await
     }
 
-    async fn wait(&self, context: &mut Context, room: &Room, files: Vec<SharedFile>) -> Result<(), Failure> {
+    async fn wait(&self, context: &mut Context, room: &Room, files: Vec<SharedFile>) -> Result<(), Problem> {
         let until = self.timeout.map(|timeout| Instant::now() + timeout);
         for file in files {
             let holders = self.wait_for_holders(context, room, &file, until).await?;
@@ -266,7 +263,7 @@ impl Share {
                 let held = holders.len();
                 let wanted = self.wait;
                 let name = file.name;
-                return Err(Failure::unconfirmed(format!(
+                return Err(Problem::unconfirmed(format!(
                     "{held} of {wanted} other members have {name}; the others can download it while distchat runs here"
                 )));
             }
@@ -277,25 +274,17 @@ impl Share {
 }
 
 /// Fails unless a person agrees to share files that may keep their GPS position.
-async fn confirm_position(context: &mut Context, doubt: String) -> Result<(), Failure> {
+async fn confirm_position(context: &mut Context, doubt: String) -> Result<(), Problem> {
     context.notice(doubt).await?;
     let question = Question::yes_or_no("share anyway?", Consent::Withheld { fallback: "nothing is shared" });
     context.confirm(&question.unchanged("nothing was shared")).await
 }
 
 /// Says whether the user can go offline, in view of the `shared` files and all earlier ones. Without a relay, says nothing.
-async fn verdict(room: &Room, shared: &[FileStatus], has_holders: bool) -> Option<String> {
+async fn verdict(room: &Room, shared: &[FileStatus]) -> Option<String> {
     let node = room.client();
     if shared.iter().all(|status| status.relay.is_none()) {
-        let has_content = shared.iter().any(|status| status.file.size > 0);
-        if has_holders || !has_content || node.attached_to().is_none() || room.name().is_notes() {
-            return None;
-        }
-        if mailbox::of(node, room.name()).await.is_empty() {
-            return None;
-        }
-        let cause = "the distchat that runs here is an older version, and sends no files to the relay";
-        return Some(format!("{cause}: stay online until somebody has downloaded {}", words::names(shared)));
+        return None;
     }
     let needing_sender = deposit::needing_sender(node).await;
     let needed: Vec<FileStatus> = needing_sender.into_iter().map(|(_, status)| status).collect();
@@ -320,7 +309,7 @@ async fn wait_for_relay(room: &Room, files: &[Key]) -> Result<(), Problem> {
 }
 
 /// Gives members time to fetch small files before the node ends.
-async fn linger(context: &Context, room: &Room, statuses: Vec<FileStatus>, time: Duration) -> Result<(), Failure> {
+async fn linger(context: &Context, room: &Room, statuses: Vec<FileStatus>, time: Duration) -> Result<(), Problem> {
     let are_all_safe = statuses.iter().all(deposit::is_safe);
     if are_all_safe {
         // A file is of no use to members who lack their invitation, as those of a new group message do.

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use distchat_client::features::catch_up;
-use distchat_client::rpc::exit::Failure;
 use distchat_client::rpc::{Client, Problem};
 use distchat_node::{FileState, RoomName, SharedFile, Standing, SyncState};
 use futures::future::join_all;
@@ -23,7 +22,7 @@ pub(in crate::cli::commands) async fn copy_all(
     left: &[RoomName],
     timeout: Duration,
     linger: Duration,
-) -> Result<Vec<String>, Failure> {
+) -> Result<Vec<String>, Problem> {
     // Contacts come first, from the user's own room. Otherwise, their envelopes in public rooms would appear as requests
     // from strangers.
     let own_room = node.contact("me".to_owned()).await?.room;
@@ -37,7 +36,7 @@ pub(in crate::cli::commands) async fn copy_all(
         node.visit_room(room).await?;
     }
     if let Err(why) = catch_up::wait(node, &own_room, until.saturating_duration_since(Instant::now())).await {
-        return Err(Failure::unconfirmed(format!("{why}: the rest follows when both devices run")));
+        return Err(Problem::unconfirmed(format!("{why}: the rest follows when both devices run")));
     }
     // More decisions may have come meanwhile.
     node.agree_now().await?;
@@ -46,7 +45,7 @@ pub(in crate::cli::commands) async fn copy_all(
             .await?;
     }
     let rooms = [joined.to_vec(), left.to_vec(), node.aliases().await?].concat();
-    Ok(copy(node, &rooms, linger).await?)
+    copy(node, &rooms, linger).await
 }
 
 /// Catches up with these rooms, and fetches the user's own files in them. Describes what is still missing.

@@ -5,8 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use distchat_client::features::service::Service;
-use distchat_client::rpc::exit::Failure;
-use distchat_client::rpc::{Client, FrontEnd};
+use distchat_client::rpc::{Client, FrontEnd, Problem};
 use distchat_node::{AuthorId, Builder, DeviceError, LinkCode, Multiaddr};
 use distchat_web::{LinkOrder, LinkProgress, Linking};
 use tokio::task::block_in_place;
@@ -102,7 +101,7 @@ impl PageLinker {
         }
     }
 
-    async fn follow(&self, order: LinkOrder) -> Result<(), Failure> {
+    async fn follow(&self, order: LinkOrder) -> Result<(), Problem> {
         match order {
             LinkOrder::Start(code) => Box::pin(self.fetch_key(&code)).await,
             LinkOrder::Finish => Ok(()),
@@ -110,7 +109,7 @@ impl PageLinker {
         }
     }
 
-    async fn fetch_key(&self, code: &LinkCode) -> Result<(), Failure> {
+    async fn fetch_key(&self, code: &LinkCode) -> Result<(), Problem> {
         self.page.report(LinkProgress::Searching);
         self.discard()?;
         let asking = |name: &str| self.page.report(LinkProgress::Asking { name: name.to_owned() });
@@ -118,14 +117,14 @@ impl PageLinker {
         let linked = Box::pin(builder.link(code, TIMEOUT, asking)).await.map_err(without_commands)?;
         if linked.author == self.present_author {
             self.discard()?;
-            return Err(Failure::usage("you already use this computer: enter a code on the new one".to_owned()));
+            return Err(Problem::usage("you already use this computer: enter a code on the new one".to_owned()));
         }
         let record = GrantRecord { from: linked.from, joined: linked.rooms, left: linked.left, missing: None };
         block_in_place(|| self.staging.write_record(&record)).map_err(disk_failure)
     }
 
     /// Returns the other computer's name, and what could not be copied from it.
-    async fn copy(&self) -> Result<(String, Vec<String>), Failure> {
+    async fn copy(&self) -> Result<(String, Vec<String>), Problem> {
         let mut record = block_in_place(|| self.staging.read_record()).map_err(disk_failure)?;
         // Only the swap is left. The other computer may be off by now, or have closed the rooms.
         if let Some(missing) = record.missing {
@@ -137,14 +136,14 @@ impl PageLinker {
         let missing = copied.map_err(|failure| {
             tracing::warn!("linking is unfinished: {}", failure.message);
             let remedy = format!("check that {} is online, and that this computer has free space", record.from);
-            Failure::unconfirmed(format!("your messages could not be copied: {remedy}"))
+            Problem::unconfirmed(format!("your messages could not be copied: {remedy}"))
         })?;
         record.missing = Some(missing.clone());
         block_in_place(|| self.staging.write_record(&record)).map_err(disk_failure)?;
         Ok((record.from, missing))
     }
 
-    fn discard(&self) -> Result<(), Failure> {
+    fn discard(&self) -> Result<(), Problem> {
         block_in_place(|| self.staging.discard()).map_err(disk_failure)
     }
 }
@@ -186,7 +185,7 @@ fn with_any_port(address: &Multiaddr) -> Multiaddr {
     parts.join("/").parse().unwrap_or_else(|_| address.clone())
 }
 
-fn without_commands(error: DeviceError) -> Failure {
+fn without_commands(error: DeviceError) -> Problem {
     let message = match error {
         DeviceError::NotFound => "no computer with this code was found: both must be on the same network",
         DeviceError::Expired => "this code has been used, or has expired: get a new one",
@@ -194,9 +193,9 @@ fn without_commands(error: DeviceError) -> Failure {
         DeviceError::Gone => "your other computer has refused, or has stopped: get a new code",
         error => return error.into(),
     };
-    Failure::usage(message.to_owned())
+    Problem::usage(message.to_owned())
 }
 
-fn disk_failure(error: io::Error) -> Failure {
-    Failure::unexpected(format!("the folder for your messages cannot be used: {error}"))
+fn disk_failure(error: io::Error) -> Problem {
+    Problem::unexpected(format!("the folder for your messages cannot be used: {error}"))
 }

@@ -9,10 +9,10 @@ use distchat_client::features::private::moving::Moving;
 use distchat_client::features::private::via::{RelaySource, Via};
 use distchat_client::features::private::{self, PrivateAction};
 use distchat_client::model::command::Command;
-use distchat_client::rpc::exit::Failure;
 use distchat_node::{Lifetime, RoomName, Secret};
 
 use super::context::Context;
+use distchat_client::rpc::Problem;
 
 #[derive(Clone, Debug, PartialEq, Eq, Subcommand)]
 pub(crate) enum PrivateVerb {
@@ -142,7 +142,7 @@ pub(crate) enum PrivateVerb {
 }
 
 impl PrivateVerb {
-    pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+    pub(super) async fn run(&self, context: &mut Context) -> Result<(), Problem> {
         let action = self.clone().action(context).await?;
         context.run(self.room(), Command::Private(action)).await
     }
@@ -159,7 +159,7 @@ impl PrivateVerb {
     }
 
     /// Reads from stdin what the arguments leave out.
-    async fn action(self, context: &mut Context) -> Result<PrivateAction, Failure> {
+    async fn action(self, context: &mut Context) -> Result<PrivateAction, Problem> {
         Ok(match self {
             Self::Private { label, keep, via: None } => PrivateAction::Create(label, keep, None),
             Self::Private { label, keep, via: Some(address) } => {
@@ -190,18 +190,18 @@ impl PrivateVerb {
     }
 }
 
-async fn relay_source(context: &mut Context, argument: &str) -> Result<RelaySource, Failure> {
+async fn relay_source(context: &mut Context, argument: &str) -> Result<RelaySource, Problem> {
     if argument == "-" {
         return pasted::address(context).await.map(RelaySource::Address);
     }
-    RelaySource::parse(argument).map_err(Failure::usage)
+    RelaySource::parse(argument).map_err(Problem::usage)
 }
 
-async fn relay_choice(context: &mut Context, words: &[Secret<String>]) -> Result<Via, Failure> {
+async fn relay_choice(context: &mut Context, words: &[Secret<String>]) -> Result<Via, Problem> {
     let words: Vec<&str> = words.iter().map(|word| word.expose().as_str()).collect();
     if words == ["-"] {
         let source = relay_source(context, "-").await?;
         return Ok(Via::Set(Some(source)));
     }
-    Via::parse(&words.join(" ")).map_err(Failure::usage)
+    Via::parse(&words.join(" ")).map_err(Problem::usage)
 }

@@ -14,9 +14,9 @@ use clap::Args;
 use distchat_client::base::escape::visible;
 use distchat_client::base::stdio::diagnostics::Diagnostics;
 use distchat_client::base::system::signals::Signals;
-use distchat_client::rpc::exit::{self, Failure};
+use distchat_client::rpc::{Problem, exit};
 use distchat_node::relay::{self, RelayError};
-use distchat_node::{Config, Multiaddr, RelayAddress};
+use distchat_node::{Code, Config, Multiaddr, RelayAddress};
 use distchat_web::metrics::{Exporter, Families};
 use libp2p::multiaddr::Protocol;
 use serde_json::json;
@@ -77,7 +77,7 @@ impl Relay {
         json: bool,
         mut signals: Signals,
         diagnostics: &Diagnostics,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), Problem> {
         let notice = |text: &str| diagnostics.say(&format!("* {}", visible(text)));
         let directory = directory(options)?;
         if self.install {
@@ -101,7 +101,7 @@ impl Relay {
         let relay = tokio::select! {
             relay = relay::Relay::start(config) => match relay {
                 // The first start needs `--public`.
-                Err(error @ RelayError::Missing(_)) => return Err(Failure::usage(error.to_string())),
+                Err(error @ RelayError::Missing(_)) => return Err(Problem::usage(error.to_string())),
                 relay => relay?,
             },
             () = signals.recv() => return Ok(()),
@@ -125,7 +125,7 @@ impl Relay {
             }
             tokio::select! {
                 () = signals.recv() => Ok(()),
-                () = relay.stopped() => Err(Failure::unexpected("the relay keeps crashing; its log says why".to_owned())),
+                () = relay.stopped() => Err(Problem::unexpected("the relay keeps crashing; its log says why".to_owned())),
                 never = serve_metrics(exporter, relay.clone()) => match never {},
             }
         };
@@ -139,7 +139,7 @@ impl Relay {
 
     /// A signal does not cut this short, so that it either finishes or goes back.
     #[cfg(target_os = "linux")]
-    async fn install_service(&self, options: &Config, json: bool, diagnostics: &Diagnostics) -> Result<(), Failure> {
+    async fn install_service(&self, options: &Config, json: bool, diagnostics: &Diagnostics) -> Result<(), Problem> {
         let options = options.clone();
         let installed = blocking(move || install::run(&options)).await?;
         self.print(&installed.address, None, json)?;
@@ -151,11 +151,11 @@ impl Relay {
     }
 
     #[cfg(not(target_os = "linux"))]
-    async fn install_service(&self, _options: &Config, _json: bool, _diagnostics: &Diagnostics) -> Result<(), Failure> {
+    async fn install_service(&self, _options: &Config, _json: bool, _diagnostics: &Diagnostics) -> Result<(), Problem> {
         Err(no_systemd())
     }
 
-    fn print(&self, address: &RelayAddress, metrics: Option<&str>, json: bool) -> Result<(), Failure> {
+    fn print(&self, address: &RelayAddress, metrics: Option<&str>, json: bool) -> Result<(), Problem> {
         let shown = if self.quiet { None } else { Some(address.expose()) };
         let object = json!({"event": "relay", "address": shown, "relay": address.place(), "metrics": metrics});
         let line = if json { Some(object.to_string()) } else { shown };
@@ -179,17 +179,17 @@ impl Relay {
     }
 }
 
-async fn blocking<T: Send + 'static>(work: impl FnOnce() -> Result<T, Failure> + Send + 'static) -> Result<T, Failure> {
-    tokio::task::spawn_blocking(work).await.map_err(|error| Failure::unexpected(error.to_string()))?
+async fn blocking<T: Send + 'static>(work: impl FnOnce() -> Result<T, Problem> + Send + 'static) -> Result<T, Problem> {
+    tokio::task::spawn_blocking(work).await.map_err(|error| Problem::unexpected(error.to_string()))?
 }
 
-fn no_systemd() -> Failure {
+fn no_systemd() -> Problem {
     let remedy = "have this system's service manager run `distchat relay --quiet` instead";
-    Failure::unexpected(format!("--install needs Linux with systemd: {remedy}"))
+    Problem::unexpected(format!("--install needs Linux with systemd: {remedy}"))
 }
 
 /// Does the work of `--address` or `--new-token`. Blocks.
-fn saved_address(directory: &Path, replaces_token: bool) -> Result<RelayAddress, Failure> {
+fn saved_address(directory: &Path, replaces_token: bool) -> Result<RelayAddress, Problem> {
     let result = if replaces_token { relay::replace_token(directory) } else { relay::address(directory) };
     // The usual advice would make a second relay.
     #[cfg(target_os = "linux")]
@@ -197,10 +197,10 @@ fn saved_address(directory: &Path, replaces_token: bool) -> Result<RelayAddress,
         let flag = if replaces_token { "--new-token" } else { "--address" };
         if let Some(hint) = install::hint_if_installed(flag) {
             let message = format!("there is no relay in {}; {hint}", directory.display());
-            return Err(Failure { message, code: distchat_client::rpc::exit::NOTHING });
+            return Err(Problem { message, code: Code::NoRelay });
         }
     }
-    result.map_err(Failure::from)
+    result.map_err(Problem::from)
 }
 
 /// Says who can reach a relay at `HOST:PORT`.
@@ -222,20 +222,20 @@ fn reach(place: &str) -> String {
     format!("only {scope} can reach {place}: for others, give --public its public name or IP address")
 }
 
-fn directory(options: &Config) -> Result<PathBuf, Failure> {
+fn directory(options: &Config) -> Result<PathBuf, Problem> {
     match options.directory() {
         Ok(Some(profile)) => Ok(profile.with_file_name(DIRECTORY)),
-        Ok(None) => Err(Failure::usage("a relay keeps its key and its mailbox on disk: leave out --memory".to_owned())),
-        Err(error) => Err(Failure { message: error.for_command_line(), code: error.exit_code() }),
+        Ok(None) => Err(Problem::usage("a relay keeps its key and its mailbox on disk: leave out --memory".to_owned())),
+        Err(error) => Err(Problem { message: error.for_command_line(), code: error.code() }),
     }
 }
 
 /// Converts `--listen` to socket addresses without duplicates. A relay uses each for both TCP and UDP.
-fn sockets(addresses: &[Multiaddr]) -> Result<Vec<SocketAddr>, Failure> {
+fn sockets(addresses: &[Multiaddr]) -> Result<Vec<SocketAddr>, Problem> {
     let socket = |address: &Multiaddr| match address.iter().collect::<Vec<_>>()[..] {
         [Protocol::Ip4(ip), Protocol::Tcp(port) | Protocol::Udp(port), ..] => Ok((ip, port).into()),
         [Protocol::Ip6(ip), Protocol::Tcp(port) | Protocol::Udp(port), ..] => Ok((ip, port).into()),
-        _ => Err(Failure::usage(format!("a relay cannot listen on {address}: give PORT or IP:PORT"))),
+        _ => Err(Problem::usage(format!("a relay cannot listen on {address}: give PORT or IP:PORT"))),
     };
     let mut sockets = addresses.iter().map(socket).collect::<Result<Vec<SocketAddr>, _>>()?;
     sockets.sort_unstable();

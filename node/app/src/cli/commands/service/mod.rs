@@ -17,14 +17,16 @@ use distchat_client::features::files::blocking;
 use distchat_client::features::service::{self, ServedPage, upgrade};
 use distchat_client::model::question::{Consent, Question};
 use distchat_client::output::printer::Printer;
-use distchat_client::rpc::exit::{self, Failure, IN_USE};
-use distchat_client::rpc::{Client, FrontEnd, check_running_node, running_node};
+use distchat_client::rpc::exit;
+use distchat_client::rpc::{Client, FrontEnd, Problem, check_running_node, running_node};
 
 use super::web::{self, Addresses, Web, opener};
 use super::{Context, Verb};
 use crate::cli::args::Args;
 use crate::cli::terminal::answers::Answers;
 use crate::cli::{self, kept};
+use distchat_client::rpc::exit::Exit;
+use distchat_node::Code;
 
 /// How long to wait for the system's opener to fail. One that runs longer is taken to be the browser itself.
 const OPENER_TIMEOUT: Duration = Duration::from_secs(5);
@@ -81,7 +83,7 @@ impl<'a> NodelessContext<'a> {
     }
 
     /// Runs `open` or `service`.
-    pub(in crate::cli) async fn run(&self, printer: Printer) -> Result<(), Failure> {
+    pub(in crate::cli) async fn run(&self, printer: Printer) -> Result<(), Problem> {
         let (action, opens_browser) = match &self.args.verb {
             Some(Verb::Open(open)) => (ServiceAction::Start(open.addresses.clone()), true),
             Some(Verb::Service(Service { action: Some(action) })) => (action.clone(), false),
@@ -124,7 +126,7 @@ impl<'a> NodelessContext<'a> {
     }
 
     /// Prints the status after an action. Fails if the user wanted to go offline, and is still online.
-    async fn print_status(&self, service: &service::Service, action: ServiceAction) -> Result<(), Failure> {
+    async fn print_status(&self, service: &service::Service, action: ServiceAction) -> Result<(), Problem> {
         let status = service.status().await?;
         let mut others = call_service(service, report::Others::of).await?;
         let stops = matches!(action, ServiceAction::Stop | ServiceAction::Remove);
@@ -152,11 +154,11 @@ impl<'a> NodelessContext<'a> {
         } else {
             return Ok(());
         };
-        Err(Failure { message, code: IN_USE })
+        Err(Problem { message, code: Code::InUse })
     }
 
     /// Asks before a second profile is created, because `--name` is easily taken for `--nick`.
-    async fn confirm_new_identity(&self, service: &service::Service) -> Result<(), Failure> {
+    async fn confirm_new_identity(&self, service: &service::Service) -> Result<(), Problem> {
         if !report::is_second_profile(self.args) {
             return Ok(());
         }
@@ -175,11 +177,11 @@ impl<'a> NodelessContext<'a> {
         }
         let consent = Consent::Withheld { fallback: "nothing is created" };
         let question = Question::yes_or_no("create a separate identity?", consent);
-        if self.agrees(&question).await? { Ok(()) } else { Err(Failure::usage("nothing was created".to_owned())) }
+        if self.agrees(&question).await? { Ok(()) } else { Err(Problem::usage("nothing was created".to_owned())) }
     }
 
     /// Applies `--room` and `--nick` now. If they were kept for each login, they would undo later changes.
-    async fn join_rooms(&self, printer: Printer) -> Result<(), Failure> {
+    async fn join_rooms(&self, printer: Printer) -> Result<(), Problem> {
         if !self.args.flags_and_variables.iter().any(|(key, _)| key == "room" || key == "nick") {
             return Ok(());
         }
@@ -199,7 +201,7 @@ impl<'a> NodelessContext<'a> {
         joined.and(closed)
     }
 
-    async fn start(&self, service: &service::Service, installs: bool) -> Result<upgrade::Started, Failure> {
+    async fn start(&self, service: &service::Service, installs: bool) -> Result<upgrade::Started, Problem> {
         let starts_anew = call_service(service, |service| !service.is_running() && service.page().is_none()).await?;
         let uses_other_node = starts_anew && running_node(&cli::config(self.args)).await.is_some();
         let started = if installs {
@@ -229,7 +231,7 @@ impl<'a> NodelessContext<'a> {
     }
 
     /// Gives a notice that also reaches somebody who has clicked the icon.
-    async fn warn(&self, text: &str) -> Result<(), Failure> {
+    async fn warn(&self, text: &str) -> Result<(), Problem> {
         self.notice(text);
         let has_reader = self.args.json || std::io::stderr().is_terminal();
         if matches!(self.args.verb, Some(Verb::Open(_))) && !has_reader {
@@ -244,7 +246,7 @@ impl<'a> NodelessContext<'a> {
     }
 
     /// Opens the page, if possible with a *ticket*: a URL that signs the user in.
-    async fn open_browser(&self, mut page: ServedPage) -> Result<(), Failure> {
+    async fn open_browser(&self, mut page: ServedPage) -> Result<(), Problem> {
         let (ticket, plain) = blocking(move || Ok((page.ticket_url()?, page.url()))).await?;
         if ticket.is_none() {
             self.notice(
@@ -254,11 +256,11 @@ impl<'a> NodelessContext<'a> {
         let url = ticket.unwrap_or(plain);
         let opened = tokio::time::timeout(OPENER_TIMEOUT, opener::open(url.clone())).await.unwrap_or(Ok(()));
         opened.map_err(|error| {
-            Failure::unexpected(format!("the chat is running, but no browser could be opened ({error}): open {url}"))
+            Problem::unexpected(format!("the chat is running, but no browser could be opened ({error}): open {url}"))
         })
     }
 
-    pub(super) async fn agrees(&self, question: &Question) -> Result<bool, Failure> {
+    pub(super) async fn agrees(&self, question: &Question) -> Result<bool, Problem> {
         Answers::new(self.args.json).agrees(question, |text| self.notice(text)).await
     }
 
@@ -268,7 +270,7 @@ impl<'a> NodelessContext<'a> {
 }
 
 /// Returns a handle with which to look at the profile's background program, or to stop it. Blocks.
-pub(super) fn handle(args: &Args) -> Result<service::Service, Failure> {
+pub(super) fn handle(args: &Args) -> Result<service::Service, Problem> {
     let is_background = false;
     service::Service::new(&cli::config(args), Vec::new(), is_background)
 }
@@ -277,14 +279,15 @@ pub(super) fn handle(args: &Args) -> Result<service::Service, Failure> {
 pub(super) async fn call_service<T: Send + 'static>(
     service: &service::Service,
     work: fn(&service::Service) -> T,
-) -> Result<T, Failure> {
+) -> Result<T, Problem> {
     let service = service.clone();
-    Ok(blocking(move || Ok(work(&service))).await?)
+    blocking(move || Ok(work(&service))).await
 }
 
 /// If a command has failed because the background program holds the profile, adds how to stop that program. Blocks.
-pub(in crate::cli) fn explain(mut failure: Failure, args: &Args) -> Failure {
-    let needs_profile = failure.code == IN_USE && matches!(args.verb, Some(Verb::Retire(_) | Verb::Web(_)));
+pub(in crate::cli) fn explain(mut failure: Problem, args: &Args) -> Problem {
+    let needs_profile =
+        Exit::from(failure.code) == Exit::InUse && matches!(args.verb, Some(Verb::Retire(_) | Verb::Web(_)));
     if needs_profile && handle(args).is_ok_and(|service| service.is_running()) {
         let stop = report::command("service stop", args);
         let open = report::command("open", args);

@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use distchat_client::base::encoding;
-use distchat_client::rpc::exit::{Failure, IN_USE};
-use distchat_node::Cursor;
+use distchat_client::rpc::Problem;
 use distchat_node::durable::{Readers, Replacement};
+use distchat_node::{Code, Cursor};
 
 /// A longer file is no cursor.
 const MAX_BYTES: u64 = 512 << 10;
@@ -26,8 +26,8 @@ pub(super) struct CursorFile {
 
 impl CursorFile {
     /// The file may be missing or empty. Fails if it holds anything but a cursor, or if its folder cannot be written.
-    pub(super) fn open(path: &Path) -> Result<Self, Failure> {
-        let unusable = |error| Failure::usage(format!("cannot use {} for the cursor: {error}", path.display()));
+    pub(super) fn open(path: &Path) -> Result<Self, Problem> {
+        let unusable = |error| Problem::usage(format!("cannot use {} for the cursor: {error}", path.display()));
         // This first read only checks the file, so that no lock is created beside one that was named by mistake.
         read(path).map_err(unusable)?;
         let path = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
@@ -39,7 +39,7 @@ impl CursorFile {
                 TryLockError::WouldBlock if start.elapsed() < LOCK_WAIT => std::thread::sleep(LOCK_POLL),
                 TryLockError::WouldBlock => {
                     let message = format!("another `tail` uses {}: give each its own cursor file", path.display());
-                    return Err(Failure { message, code: IN_USE });
+                    return Err(Problem { message, code: Code::InUse });
                 }
                 TryLockError::Error(error) => return Err(unusable(error)),
             }
@@ -56,10 +56,10 @@ impl CursorFile {
     }
 
     /// After a crash, the file has this cursor or an earlier one.
-    pub(super) fn save(&mut self, cursor: Cursor) -> Result<(), Failure> {
+    pub(super) fn save(&mut self, cursor: Cursor) -> Result<(), Problem> {
         replace(&self.path, &cursor).map_err(|error| {
             let path = self.path.display();
-            Failure::unexpected(format!("cannot save the cursor in {path}: {error}; the last messages will come again"))
+            Problem::unexpected(format!("cannot save the cursor in {path}: {error}; the last messages will come again"))
         })?;
         self.saved = Some(cursor);
         Ok(())

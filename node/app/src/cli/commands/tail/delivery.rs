@@ -7,13 +7,13 @@ use std::time::{Duration, Instant};
 
 use distchat_client::base::stdio::output;
 use distchat_client::model::report::Report;
-use distchat_client::rpc::exit::Failure;
-use distchat_node::Cursor;
+use distchat_node::{Code, Cursor};
 use tokio::runtime::Handle;
 use tokio::task::block_in_place;
 
 use super::Context;
 use super::cursor_file::CursorFile;
+use distchat_client::rpc::Problem;
 
 /// How far the file may lag behind the reader. Each save waits for the disk.
 const SAVE_INTERVAL: Duration = Duration::from_millis(100);
@@ -43,7 +43,7 @@ impl TailDelivery {
     }
 
     /// Prints a message, and waits until the reader has it.
-    pub(super) async fn print(&mut self, context: &mut Context, line: &Report, after: Cursor) -> Result<(), Failure> {
+    pub(super) async fn print(&mut self, context: &mut Context, line: &Report, after: Cursor) -> Result<(), Problem> {
         context.say(line).await?;
         // A signal can end the command at any `await`. If that came after the write and before `written` is set, the next
         // run would repeat the message. So this blocks for a while before it awaits.
@@ -62,7 +62,7 @@ impl TailDelivery {
     }
 
     /// Saves a cursor once the reader has all that was printed.
-    pub(super) async fn commit(&mut self, context: &mut Context, cursor: Cursor) -> Result<(), Failure> {
+    pub(super) async fn commit(&mut self, context: &mut Context, cursor: Cursor) -> Result<(), Problem> {
         context.printer.stdout.finish().await?;
         self.written = Some(cursor);
         self.wait_for_reader(context).await?;
@@ -70,7 +70,7 @@ impl TailDelivery {
         self.save()
     }
 
-    async fn wait_for_reader(&mut self, context: &mut Context) -> Result<(), Failure> {
+    async fn wait_for_reader(&mut self, context: &mut Context) -> Result<(), Problem> {
         if !output::is_unread() {
             return Ok(());
         }
@@ -82,7 +82,7 @@ impl TailDelivery {
         while output::is_unread() {
             self.save_if_due()?;
             if output::is_reader_gone() {
-                return Err(Failure::unread());
+                return Err(Problem::already_told(Code::Unread));
             }
             if self.warns_of_stall && start.elapsed() > STALL_WARNING_AFTER {
                 self.warns_of_stall = false;
@@ -94,11 +94,11 @@ impl TailDelivery {
         Ok(())
     }
 
-    fn save_if_due(&mut self) -> Result<(), Failure> {
+    fn save_if_due(&mut self) -> Result<(), Problem> {
         if self.saved_at.elapsed() < SAVE_INTERVAL { Ok(()) } else { self.save() }
     }
 
-    fn save(&mut self) -> Result<(), Failure> {
+    fn save(&mut self) -> Result<(), Problem> {
         let Some(cursor) = self.taken.take() else { return Ok(()) };
         if self.file.saved() != Some(&cursor) {
             block_in_place(|| self.file.save(cursor))?;

@@ -18,9 +18,8 @@ use distchat_client::base::units::Moment;
 use distchat_client::execute::slash::room_name;
 use distchat_client::model::command::{HistorySelection, Listing};
 use distchat_client::model::report::Report;
-use distchat_client::rpc::exit::Failure;
 use distchat_client::rpc::{Notification, Problem, Room};
-use distchat_node::{Change, Event, Key, Line, MessageId, Page, RoomName, Update};
+use distchat_node::{Change, Code, Key, Line, MessageId, Page, RoomName, Update};
 
 use super::Context;
 use super::catch_up::CatchUp;
@@ -71,7 +70,7 @@ pub(crate) struct Tail {
 }
 
 impl Tail {
-    pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+    pub(super) async fn run(&self, context: &mut Context) -> Result<(), Problem> {
         if let Some(path) = &self.cursor {
             return Box::pin(resume::run(self, context, path)).await;
         }
@@ -100,7 +99,7 @@ impl Tail {
         }
         tokio::select! {
             followed = follow(context, &room, events, printed) => followed,
-            () = output::reader_gone() => Err(Failure::unread()),
+            () = output::reader_gone() => Err(Problem::already_told(Code::Unread)),
         }
     }
 
@@ -109,7 +108,7 @@ impl Tail {
     }
 
     /// Prints the messages that `-n` selects.
-    async fn show_newest(&self, context: &mut Context, room: &Room, printed: &mut Printed) -> Result<(), Failure> {
+    async fn show_newest(&self, context: &mut Context, room: &Room, printed: &mut Printed) -> Result<(), Problem> {
         // Read at least one message, even if none is to be printed: it tells where to continue.
         let newest = room.lines(Page::Newest(self.newest.max(1))).await?;
         if self.follow {
@@ -132,7 +131,7 @@ impl Tail {
         &self,
         context: &mut Context,
         selection: Option<HistorySelection>,
-    ) -> Result<(Room, Result<(), Failure>), Failure> {
+    ) -> Result<(Room, Result<(), Problem>), Problem> {
         // A room that is followed need not be stored here yet: somebody may begin to write in it.
         let only_follows = self.follow && !self.catch_up.sync;
         let sync_problem = if only_follows { None } else { self.sync_or_check_stored(context, selection).await? };
@@ -141,7 +140,7 @@ impl Tail {
                 context.notice(problem.message).await?;
                 Ok(())
             }
-            Some(problem) => Err(Failure::from(problem)),
+            Some(problem) => Err(problem),
             None => Ok(()),
         };
         let room = context.client.visit_room(&self.target).await?;
@@ -154,7 +153,7 @@ impl Tail {
         &self,
         context: &mut Context,
         selection: Option<HistorySelection>,
-    ) -> Result<Option<Problem>, Failure> {
+    ) -> Result<Option<Problem>, Problem> {
         // Every listing begins with this step, so a deferred listing does nothing else.
         let command = self.catch_up.then_print(Listing::Deferred(selection));
         let outcome = context.execute(context.execution_in(Some(&self.target)), command).await?;
@@ -168,7 +167,7 @@ async fn show_after(
     room: &Room,
     mut place: Key,
     mut note: impl FnMut(&Line) -> bool,
-) -> Result<(), Failure> {
+) -> Result<(), Problem> {
     loop {
         let page = room.lines(Page::After(place, PAGE)).await?;
         let last_of_full_page = page.get(PAGE - 1).map(|line| line.key);
@@ -186,7 +185,7 @@ async fn show(
     room: &Room,
     lines: Vec<Line>,
     mut note: impl FnMut(&Line) -> bool,
-) -> Result<(), Failure> {
+) -> Result<(), Problem> {
     for line in lines {
         let is_wanted = note(&line);
         if is_wanted {
@@ -198,7 +197,7 @@ async fn show(
 
 /// Returns the key of the newest message that is not dated in the future. `newest` holds the newest messages of the
 /// room.
-async fn newest_before_now(room: &Room, newest: &[Line]) -> Result<Key, Failure> {
+async fn newest_before_now(room: &Room, newest: &[Line]) -> Result<Key, Problem> {
     let mut older;
     let mut page = newest;
     loop {
@@ -269,8 +268,8 @@ impl Printed {
     }
 }
 
-fn is_change_in(event: &Event, name: &RoomName) -> bool {
-    matches!(event, Event::Named { room, .. } | Event::Reacted { room, .. } | Event::Topic { room, .. } if room == name)
+fn is_change_in(event: &Update, name: &RoomName) -> bool {
+    matches!(event, Update::Named { room, .. } | Update::Reacted { room, .. } | Update::Topic { room, .. } if room == name)
 }
 
 /// Prints messages as they arrive, until the node ends.
@@ -279,7 +278,7 @@ async fn follow(
     room: &Room,
     mut events: distchat_client::rpc::Events,
     mut printed: Printed,
-) -> Result<(), Failure> {
+) -> Result<(), Problem> {
     // What a new node reports is held back until the messages missed before it have been read.
     let mut held_back: Option<Vec<Arc<Line>>> = None;
     while let Some(notification) = events.next().await {
@@ -295,7 +294,7 @@ async fn follow(
             }
             // A gap has ended, so read on after the last printed message. Missed messages that sort before that message are
             // never printed.
-            Notification::Back | Notification::Update(Update::Event(Event::Lagged { .. })) => {
+            Notification::Back | Notification::Update(Update::Lagged { .. }) => {
                 let has_lagged = !matches!(notification, Notification::Back);
                 if has_lagged {
                     context.notice(MISSED_NOTICE.to_owned()).await?;
@@ -312,7 +311,7 @@ async fn follow(
             }
             // The node could not keep all updates from before this command subscribed. The room is read after each
             // subscription anyway, so only the notice is needed.
-            Notification::Update(Update::Event(Event::Warning { code, .. })) if code == "lagged" => {
+            Notification::Update(Update::Warning { code, .. }) if code == "lagged" => {
                 context.notice(MISSED_NOTICE.to_owned()).await?;
             }
             Notification::Gone => held_back = Some(Vec::new()),
@@ -323,9 +322,9 @@ async fn follow(
 }
 
 /// Prints an update that is no new message, if the user wants it.
-async fn show_change(context: &mut Context, room: &Room, update: Update) -> Result<(), Failure> {
+async fn show_change(context: &mut Context, room: &Room, update: Update) -> Result<(), Problem> {
     match update {
-        Update::Event(event) if context.args.all_events && is_change_in(&event, room.name()) => {
+        event if context.args.all_events && is_change_in(&event, room.name()) => {
             context.say(&Report::Event(event)).await
         }
         Update::Revised { room: name, revision }
@@ -334,9 +333,7 @@ async fn show_change(context: &mut Context, room: &Room, update: Update) -> Resu
             context.say(&Report::Revised { room: name, revision }).await
         }
         // If this process runs the node, `cli::show_warnings` has printed the warning already.
-        Update::Event(Event::Warning { code, message })
-            if code == "team-removed" && context.client.attached_to().is_some() =>
-        {
+        Update::Warning { code, message } if code == "team-removed" && context.client.attached_to().is_some() => {
             context.notice(message).await
         }
         _ => Ok(()),
@@ -405,7 +402,7 @@ mod tests {
         let client = Client::start(config, FrontEnd::Command).await.unwrap();
         let room = client.open_room(&RoomName::parse("general").unwrap()).await.unwrap();
         assert_eq!(newest_before_now(&room, &[]).await.unwrap(), Key::MIN);
-        let said = Line::from(room.post(distchat_node::Post::text("now")).await.unwrap().unwrap());
+        let said = room.post(distchat_node::Post::text("now")).await.unwrap().unwrap();
         assert_eq!(newest_before_now(&room, std::slice::from_ref(&said)).await.unwrap(), said.key);
         let mut ahead = future(1);
         ahead.key.time = Timestamp::MAX;

@@ -5,9 +5,8 @@ use std::path::Path;
 
 use distchat_client::base::stdio::output;
 use distchat_client::model::report::Report;
-use distchat_client::rpc::exit::Failure;
 use distchat_client::rpc::{Events, Notification, Problem, Room};
-use distchat_node::{Arrival, ArrivalPage, Cursor, Line, MessageId, Page, Standing, Update};
+use distchat_node::{Arrival, ArrivalPage, Code, Cursor, Line, MessageId, Page, Standing, Update};
 use tokio::task::block_in_place;
 
 use super::cursor_file::CursorFile;
@@ -17,7 +16,7 @@ use super::{Context, Tail, show, show_after, show_change};
 /// How long one request waits for a message.
 const WAIT_MS: u64 = 3_600_000;
 
-pub(super) async fn run(tail: &Tail, context: &mut Context, path: &Path) -> Result<(), Failure> {
+pub(super) async fn run(tail: &Tail, context: &mut Context, path: &Path) -> Result<(), Problem> {
     let file = block_in_place(|| CursorFile::open(path))?;
     let selection = file.saved().is_none().then(|| tail.selection());
     let (room, caught_up) = tail.open(context, selection).await?;
@@ -92,7 +91,7 @@ async fn is_contact_request(room: &Room) -> Result<bool, Problem> {
 }
 
 /// Prints what `-n` or `--since` selects, without the messages that a cursor leaves out. Returns the printed ones.
-async fn show_start(tail: &Tail, context: &mut Context, room: &Room) -> Result<HashSet<MessageId>, Failure> {
+async fn show_start(tail: &Tail, context: &mut Context, room: &Room) -> Result<HashSet<MessageId>, Problem> {
     let mut printed = HashSet::new();
     let note = |line: &Line| {
         if line.non_member || line.body.is_deleted() {
@@ -116,14 +115,14 @@ async fn wait(
     room: &Room,
     events: &mut Events,
     page: impl Future<Output = Result<ArrivalPage, Problem>>,
-) -> Result<ArrivalPage, Failure> {
+) -> Result<ArrivalPage, Problem> {
     let reader_gone = output::reader_gone();
     tokio::pin!(page, reader_gone);
     loop {
         tokio::select! {
             biased;
-            page = &mut page => return Ok(page?),
-            () = &mut reader_gone => return Err(Failure::unread()),
+            page = &mut page => return page,
+            () = &mut reader_gone => return Err(Problem::already_told(Code::Unread)),
             Some(notification) = events.next() => match notification {
                 Notification::Update(Update::Moved(moved)) if moved.room == *room.name() => {
                     context.warn_of_alerts(room.name()).await?;
@@ -135,7 +134,7 @@ async fn wait(
     }
 }
 
-async fn report_gap(context: &mut Context, room: &Room) -> Result<(), Failure> {
+async fn report_gap(context: &mut Context, room: &Room) -> Result<(), Problem> {
     let message = format!(
         "there is a gap in {}, so messages may be missing or repeated: the history was restored or repaired, messages have \
          disappeared since, or the cursor is another profile's",
@@ -145,5 +144,5 @@ async fn report_gap(context: &mut Context, room: &Room) -> Result<(), Failure> {
         // Most scripts pick only the messages from stdout, so say it on stderr, too.
         context.notice(message.clone()).await?;
     }
-    context.say(&Report::Error { code: "gap".into(), message }).await
+    context.say(&Report::Error { code: Code::Gap, message }).await
 }

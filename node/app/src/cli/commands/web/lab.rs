@@ -3,7 +3,7 @@
 use clap::Args;
 use distchat_client::base::stdio::diagnostics::Diagnostics;
 use distchat_client::features::files::blocking;
-use distchat_client::rpc::exit::{self, Failure};
+use distchat_client::rpc::{Problem, exit};
 use distchat_lab::lessons::LESSONS;
 use distchat_lab::play::checker::{Agreement, CheckerVerdict};
 use distchat_lab::play::play;
@@ -33,7 +33,7 @@ pub(crate) struct Lab {
 }
 
 impl Lab {
-    pub(in crate::cli) async fn run(&self, json: bool, diagnostics: &Diagnostics) -> Result<(), Failure> {
+    pub(in crate::cli) async fn run(&self, json: bool, diagnostics: &Diagnostics) -> Result<(), Problem> {
         if self.check {
             return blocking(move || Ok(check(json))).await?;
         }
@@ -56,13 +56,13 @@ impl Lab {
     }
 }
 
-fn check(json: bool) -> Result<(), Failure> {
+fn check(json: bool) -> Result<(), Problem> {
     let mut text = String::new();
     let mut failed = Vec::new();
     for lesson in LESSONS.iter() {
         for design in Design::ALL {
-            let script = lesson.script(design).map_err(Failure::unexpected)?;
-            let verdict = play(&script).map_err(Failure::unexpected)?.verdict();
+            let script = lesson.script(design).map_err(Problem::unexpected)?;
+            let verdict = play(&script).map_err(Problem::unexpected)?.verdict();
             let ok = verdict == lesson.expected(design);
             let run = LessonRun { lesson: lesson.id, design: design.name(), verdict, ok };
             let line = if json { run.json() } else { run.text() };
@@ -76,7 +76,7 @@ fn check(json: bool) -> Result<(), Failure> {
     if failed.is_empty() {
         return Ok(());
     }
-    Err(Failure::unexpected(format!("these lessons do not end as they say: {}", failed.join(", "))))
+    Err(Problem::unexpected(format!("these lessons do not end as they say: {}", failed.join(", "))))
 }
 
 /// How a lesson has ended with one design.

@@ -13,9 +13,8 @@ use distchat_client::features::notify;
 use distchat_client::features::private::secret;
 use distchat_client::features::service::Service;
 use distchat_client::model::report::Report;
-use distchat_client::rpc::FrontEnd;
-use distchat_client::rpc::exit::Failure;
-use distchat_node::{RoomName, StateChange};
+use distchat_client::rpc::{FrontEnd, Problem};
+use distchat_node::{Code, RoomName, StateChange};
 use distchat_web::{self, CODE_MINUTES, LinkProgress, PublicUrl, Server, WebOptions};
 
 use super::linking::from_page::{CopiedProfile, PageLinker};
@@ -74,13 +73,13 @@ pub(super) struct Addresses {
 
 impl Addresses {
     /// Checks the addresses, and returns them as options for another process.
-    pub(super) fn options(&self) -> Result<Vec<String>, Failure> {
+    pub(super) fn options(&self) -> Result<Vec<String>, Problem> {
         if let Some(own) = &self.public_url
             && let Some(guests) = &self.guest_public_url
             && own.name() == guests.name()
         {
             let why = "--public-url and --guest-public-url need different names, because ports share their cookies";
-            return Err(Failure::usage(why.to_owned()));
+            return Err(Problem::usage(why.to_owned()));
         }
         let options = [
             self.port.map(|port| format!("--port={port}")),
@@ -93,7 +92,7 @@ impl Addresses {
 }
 
 impl Web {
-    pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+    pub(super) async fn run(&self, context: &mut Context) -> Result<(), Problem> {
         let node = context.client.clone();
         let notifications = context.args.notifications();
         let linked = notify::beside(node, notifications, Box::pin(self.serve(context))).await?;
@@ -104,7 +103,7 @@ impl Web {
     }
 
     /// Has the command run again: with the linked profile, or with the present one if that cannot be replaced.
-    async fn switch_to(&self, context: &mut Context, profile: CopiedProfile) -> Result<(), Failure> {
+    async fn switch_to(&self, context: &mut Context, profile: CopiedProfile) -> Result<(), Problem> {
         context.client.shutdown().await;
         let outcome = profile.swap().await;
         let is_swapped = matches!(outcome, LinkProgress::Done { .. });
@@ -127,7 +126,7 @@ impl Web {
     }
 
     /// Serves the page until the program ends, or until the page has linked a new profile.
-    async fn serve(&self, context: &mut Context) -> Result<Option<CopiedProfile>, Failure> {
+    async fn serve(&self, context: &mut Context) -> Result<Option<CopiedProfile>, Problem> {
         let (public_url, guest_public_url) = self.public_urls();
         let addresses = Addresses { public_url, guest_public_url, ..self.addresses };
         let service = match self.service(context, addresses.options()?).await {
@@ -159,7 +158,7 @@ impl Web {
         };
         let server = match Box::pin(Server::bind(context.client.clone(), options)).await {
             // Another process serves the page already. The error is not logged, because its message contains the token.
-            Err(problem) if self.is_background && problem.code == "web-in-use" => return Ok(None),
+            Err(problem) if self.is_background && problem.code == Code::WebInUse => return Ok(None),
             bound => bound?,
         };
         for notice in server.notices() {
@@ -193,14 +192,14 @@ impl Web {
             std::future::pending().await
         };
         tokio::select! {
-            ended = Box::pin(server.run(events)) => ended.map(|()| None).map_err(Failure::from),
+            ended = Box::pin(server.run(events)) => ended.map(|()| None),
             failed = opening => failed,
             profile = linking => Ok(Some(profile)),
         }
     }
 
     /// Returns the handle through which the page's settings turn on the start at login.
-    async fn service(&self, context: &Context, addresses: Vec<String>) -> Result<Service, Failure> {
+    async fn service(&self, context: &Context, addresses: Vec<String>) -> Result<Service, Problem> {
         let config = cli::config(&context.args);
         let options = kept::for_login(&context.args, addresses)?;
         let is_background = self.is_background;
@@ -217,7 +216,7 @@ impl Web {
     }
 
     /// Prints the URLs, and at most one QR code.
-    async fn announce(&self, context: &mut Context, server: &Server) -> Result<(), Failure> {
+    async fn announce(&self, context: &mut Context, server: &Server) -> Result<(), Problem> {
         let guest_url = server.guest_url().await;
         // This terminal may be shown to guests, who must not scan the owner's code.
         let phone_url = if guest_url.is_none() { server.phone_url() } else { None };
@@ -252,7 +251,7 @@ impl Web {
 }
 
 /// Opens and joins the rooms in which the page begins, and sets the user's name.
-pub(super) async fn join_rooms(context: &mut Context, guests: Option<RoomName>) -> Result<(), Failure> {
+pub(super) async fn join_rooms(context: &mut Context, guests: Option<RoomName>) -> Result<(), Problem> {
     let chat = context.args.session(&context.client);
     let state = context.client.profile_state().await?;
     // A host of guests needs no default room.
@@ -278,7 +277,7 @@ pub(super) async fn join_rooms(context: &mut Context, guests: Option<RoomName>) 
     // A room that fails to open ends the command, unless it was merely left open by an earlier run.
     let must_open = chat.rooms_are_given || state.joined.is_empty();
     match outcome.failure {
-        Some(failure) if must_open => Err(Failure::unexpected(failure)),
+        Some(failure) if must_open => Err(Problem::unexpected(failure)),
         _ => Ok(()),
     }
 }

@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::report::FileReport;
 use crate::features::private::via::mailbox;
-use crate::rpc::{Client, Problem, Room};
+use crate::rpc::{Client, OrLog, Problem, Room};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The same for a command that is about to end.
@@ -174,7 +174,7 @@ pub async fn finish_or_warn(node: &Client, time: Duration) -> Option<String> {
     if queue.is_empty() {
         return None;
     }
-    let relays = node.relays().await.unwrap_or_default();
+    let relays = node.relays().await.or_log();
     queue.retain(|room, _| {
         relays.iter().any(|relay| relay.room == *room && matches!(relay.state, RelayState::Connected))
     });
@@ -207,8 +207,7 @@ async fn under_way(node: &Client) -> FilesByRoom {
 
 async fn newest_files(node: &Client, is_wanted: fn(&FileStatus) -> bool) -> Vec<(Room, FileStatus)> {
     let mut found = Vec::new();
-    // A node of an older release has no relays.
-    let relays = node.relays().await.unwrap_or_default();
+    let relays = node.relays().await.or_log();
     if relays.is_empty() {
         return found;
     }

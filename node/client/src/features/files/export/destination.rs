@@ -11,6 +11,7 @@ use crate::base::system::owner_only;
 use crate::features::files::part::{self, FolderWriter, PartFolder};
 use crate::features::files::{downloads, paths, readable_entries};
 use crate::rpc::Problem;
+use distchat_node::Code;
 
 /// The page with which a reader begins.
 pub(super) const INDEX: &str = "index.html";
@@ -38,11 +39,11 @@ impl Destination {
     pub(super) fn begin(named: Option<PathBuf>, download_dir: Option<PathBuf>) -> Result<Self, Problem> {
         let is_named = named.is_some();
         let Some(folder) = named.or(download_dir).or_else(downloads::folder_or_home) else {
-            return Err(Problem::new("usage", "you have no home folder, so run `distchat team export TEAM DIR`"));
+            return Err(Problem::new(Code::Usage, "you have no home folder, so run `distchat team export TEAM DIR`"));
         };
         if folder == Path::new("-") || folder.is_file() {
             let why = format!("an export has many files, and {} is no folder: name a folder", folder.display());
-            return Err(Problem::new("usage", why));
+            return Err(Problem::new(Code::Usage, why));
         }
         let folder = paths::in_home(&folder).unwrap_or(folder);
         let folder = std::path::absolute(&folder).map_err(|error| unwritable(&folder, &error))?;
@@ -104,5 +105,5 @@ pub(super) fn append(path: &Path, text: &str) -> io::Result<()> {
 }
 
 fn unwritable(folder: &Path, error: &io::Error) -> Problem {
-    Problem::new("unwritable", format!("the export cannot be written to {}: {error}", folder.display()))
+    Problem::new(Code::Unwritable, format!("the export cannot be written to {}: {error}", folder.display()))
 }

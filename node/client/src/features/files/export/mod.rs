@@ -15,7 +15,7 @@ mod summary;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use distchat_node::{RoomName, Team};
+use distchat_node::{Code, RoomName, Team};
 use futures::future::join_all;
 use tokio::sync::watch;
 
@@ -58,7 +58,7 @@ pub async fn run(
     progress: &watch::Sender<ExportProgress>,
 ) -> Result<ExportSummary, Problem> {
     let mut team = node.team(request.team).await?;
-    check_exportable(node, &team)?;
+    check_exportable(&team)?;
     let folder = request.folder;
     let destination = blocking(move || Destination::begin(folder, download_dir)).await?;
 
@@ -75,7 +75,7 @@ pub async fn run(
     for room in &rooms {
         gaps::settle(node, room.name()).await?;
     }
-    let mut open_gaps = gaps::all(node).await?;
+    let mut open_gaps = node.gaps().await?;
     open_gaps.retain(|gap| rooms.iter().any(|room| *room.name() == gap.room) && !disappearing.contains(&gap.room));
     left_out.missing_days = gaps::days(&open_gaps);
     left_out.rooms_with_gaps = open_gaps.into_iter().map(|gap| gap.room).collect();
@@ -102,13 +102,9 @@ pub async fn run(
     .await
 }
 
-fn check_exportable(node: &Client, team: &Team) -> Result<(), Problem> {
-    if !node.capabilities().team_upkeep {
-        let why = "an older distchat is running, which would export hidden messages: restart it, and try again";
-        return Err(Problem::new("node-too-old", why));
-    }
+fn check_exportable(team: &Team) -> Result<(), Problem> {
     if team.rooms.is_empty() {
-        return Err(Problem::new("no-such-room", format!("this computer has no room of {} to export", team.name)));
+        return Err(Problem::new(Code::NoSuchRoom, format!("this computer has no room of {} to export", team.name)));
     }
     Ok(())
 }

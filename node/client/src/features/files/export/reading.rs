@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use distchat_node::{FileError, FileState, FileStatus, Key, Line, Member, Page, RoomName, Team};
+use distchat_node::{Code, FileError, FileState, FileStatus, Key, Line, Member, Page, RoomName, Team};
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -101,7 +101,7 @@ impl<'a> TeamReader<'a> {
             if let Some(status) = line.body.file()
                 && let Err(problem) = Box::pin(save_file(room, status, folder, self.progress)).await
             {
-                if problem.code == "unwritable" {
+                if problem.code == Code::Unwritable {
                     // If the folder can still be written to, its volume has refused only this name or this size.
                     SaveTarget::File(folder.join(entry::file_path(&status.file))).check().await?;
                 }
@@ -173,5 +173,5 @@ async fn save_file(
 }
 
 fn no_holder() -> Problem {
-    Problem::new("no-holder", "nobody who has it was online")
+    Problem::new(Code::NoHolder, "nobody who has it was online")
 }

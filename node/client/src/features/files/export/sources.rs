@@ -1,6 +1,6 @@
 //! Who can still give an export what it lacks. This decides whether it is worth repeating.
 
-use distchat_node::{FileError, RelayState, SharedFile, Team, TeamStanding};
+use distchat_node::{Code, FileError, RelayState, SharedFile, Team, TeamStanding};
 
 use crate::rpc::{Client, Problem};
 
@@ -29,12 +29,12 @@ impl Sources {
         file: &SharedFile,
         problem: &Problem,
     ) -> Result<bool, Problem> {
-        let code = &*problem.code;
-        let is_final = [FileError::Unknown.code(), "wrong-size", "file-too-large"].contains(&code);
+        let code = problem.code;
+        let is_final = [FileError::Unknown.code(), Code::WrongSize, Code::FileTooLarge].contains(&code);
         if is_final {
             return Ok(false);
         }
-        let lacks_holder = ["no-holder", FileError::WrongBytes.code()].contains(&code);
+        let lacks_holder = [Code::NoHolder, FileError::WrongBytes.code()].contains(&code);
         if !lacks_holder {
             // The cause is on this computer, such as a full disk.
             return Ok(true);

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use distchat_node::{Line, RoomName, Team};
+use distchat_node::{Code, Line, RoomName, Team};
 use serde::Serialize;
 
 use super::destination::INDEX;
@@ -75,7 +75,7 @@ impl ExportSummary {
     /// Returns the problem of an export that is worth repeating.
     pub(crate) fn shortfall(&self) -> Option<Problem> {
         let why = "the export is saved, but is not complete: export again once what it lacks is within reach";
-        self.left_out.may_come_later.then(|| Problem::new("unconfirmed", why))
+        self.left_out.may_come_later.then(|| Problem::new(Code::Unconfirmed, why))
     }
 
     /// Returns the summary as notices, which the caller must escape.

@@ -1,4 +1,4 @@
-//! Tells users of which days messages may be missing, because the relay no longer had them. An older node reports none.
+//! Tells users of which days messages may be missing, because the relay no longer had them.
 
 use std::collections::BTreeSet;
 
@@ -14,17 +14,9 @@ const MAX_NAMED: usize = 3;
 /// From which age on a day is shown with its year.
 const LONG_AGO_MS: u64 = 300 * 24 * 60 * 60 * 1000;
 
-/// Returns the gaps of all rooms.
-pub async fn all(node: &Client) -> Result<Vec<Gap>, Problem> {
-    if !node.capabilities().gaps {
-        return Ok(Vec::new());
-    }
-    node.gaps().await
-}
-
 /// Returns the gaps of a room. A conversation has those of the rooms that carry the other person's envelopes.
 pub async fn of(node: &Client, room: &RoomName) -> Result<Vec<Gap>, Problem> {
-    let mut gaps = if room.is_alias() { all(node).await? } else { Vec::new() };
+    let mut gaps = if room.is_alias() { node.gaps().await? } else { Vec::new() };
     if gaps.is_empty() || !room.is_conversation() || room.is_notes() {
         gaps.retain(|gap| gap.room == *room);
         return Ok(gaps);
@@ -41,7 +33,7 @@ pub async fn of(node: &Client, room: &RoomName) -> Result<Vec<Gap>, Problem> {
 
 /// Waits until the node has ended those of a room's gaps that a catch-up has just filled.
 pub(crate) async fn settle(node: &Client, room: &RoomName) -> Result<(), Problem> {
-    if node.capabilities().gaps && room.is_alias() {
+    if room.is_alias() {
         node.settle_gaps(room.clone()).await?;
     }
     Ok(())

@@ -4,7 +4,7 @@
 //! user would wait in an empty room.
 
 use distchat_crdt::team::Invitation;
-use distchat_node::{RelayAddress, RoomName, Secret};
+use distchat_node::{Code, RelayAddress, RoomName, Secret};
 
 use crate::features::private::{mail, secret, team_digits};
 use crate::rpc::{Client, Problem};
@@ -77,7 +77,7 @@ pub fn relay(text: &str, room: &RoomName) -> Result<Option<RelayAddress>, Proble
     if found.is_none() && rests.iter().any(|rest| has_trace_of_relay(rest)) {
         let why = "no room was joined: the relay's address, behind the invitation's `@`, is cut off or has a typo; copy \
                    all of the invitation again";
-        return Err(Problem::new("bad-invitation", why));
+        return Err(Problem::new(Code::BadInvitation, why));
     }
     Ok(found)
 }
@@ -126,7 +126,7 @@ mod tests {
                     assert!(!secret::hide(&text).contains(&end[5..25]), "{text}");
                 }
                 let typo = format!("{label}{mark}{}{end}", &start[1..]);
-                assert_eq!(to_team(&typo).unwrap_err().code, "bad-invitation", "{typo}");
+                assert_eq!(to_team(&typo).unwrap_err().code, Code::BadInvitation, "{typo}");
                 assert!(!secret::hide(&typo).contains(&end[5..25]), "{typo}");
             }
         }
@@ -152,7 +152,7 @@ mod tests {
             assert_eq!(to_team(&mail), Ok(Some(sent.clone())), "{mail}");
         }
         for cut in [&text[..80], &text[..100], &text[1..]] {
-            assert_eq!(to_team(cut).unwrap_err().code, "bad-invitation");
+            assert_eq!(to_team(cut).unwrap_err().code, Code::BadInvitation);
             assert!(!secret::hide(cut).contains(&text[60..75]));
         }
     }

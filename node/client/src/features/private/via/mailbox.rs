@@ -1,8 +1,8 @@
-//! What relays keep for a room while its members are away. A node of an older release has no relays.
+//! What relays keep for a room while its members are away.
 
 use std::time::Duration;
 
-use distchat_node::{RelayState, RoomName, RoomRelay};
+use distchat_node::{Code, RelayState, RoomName, RoomRelay};
 
 use crate::rpc::{Client, MEMBERS};
 
@@ -52,7 +52,7 @@ pub async fn look_for(node: &Client, room: &RoomName) {
         return;
     }
     let found = node.find_person(room.to_string()).await;
-    if found.is_err_and(|problem| problem.code == "unknown-person") {
+    if found.is_err_and(|problem| problem.code == Code::UnknownPerson) {
         exchange_within(node, Duration::MAX).await;
     }
 }

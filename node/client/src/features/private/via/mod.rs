@@ -8,12 +8,12 @@ mod source;
 
 use std::time::Duration;
 
-use distchat_node::{RelayAddress, RelayProposal, RoomName};
+use distchat_node::{Code, RelayAddress, RelayProposal, RoomName};
 
 use self::report::RelayReport;
 pub use self::source::RelaySource;
 use super::report::PrivateReport;
-use crate::rpc::{Client, Problem};
+use crate::rpc::{Client, OrLog, Problem};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Via {
@@ -62,11 +62,11 @@ impl Via {
                 vec![RelayReport::Set(room)]
             }
             Self::Answer { yes, id } => {
-                let none = || Problem::new("no-proposal", format!("nobody has proposed a relay for {room}"));
+                let none = || Problem::new(Code::NoProposal, format!("nobody has proposed a relay for {room}"));
                 let proposal = proposal.ok_or_else(none)?;
                 if id.is_some_and(|id| !proposal.key.id.to_string().starts_with(&id)) {
                     let why = format!("{room} has another proposal by now: `via {room}` shows it");
-                    return Err(Problem::new("no-proposal", why));
+                    return Err(Problem::new(Code::NoProposal, why));
                 }
                 node.answer_relay(room, proposal.key, yes).await?;
                 vec![RelayReport::Answered { proposal: proposal.into(), yes }]
@@ -83,7 +83,7 @@ pub fn address(text: &str) -> Result<Box<RelayAddress>, String> {
 /// Returns the address of the relay that the user has named for a private room, if they have.
 pub(crate) async fn resolve(node: &Client, source: Option<&RelaySource>) -> Result<Option<RelayAddress>, Problem> {
     let Some(source) = source else { return Ok(None) };
-    Box::pin(source.resolve(node, "usage")).await.map(Some)
+    Box::pin(source.resolve(node, Code::Usage)).await.map(Some)
 }
 
 async fn state(node: &Client, room: RoomName) -> RelayReport {
@@ -113,9 +113,9 @@ pub async fn probe_new_relay(node: &Client, reports: &[PrivateReport], patience:
     Some(PrivateReport::Relay(state(node, room.clone()).await))
 }
 
-/// Returns the proposals that wait for an answer. A node of an older release has none.
+/// Returns the proposals that wait for an answer.
 pub(crate) async fn open_proposals(node: &Client) -> Vec<RelayProposal> {
-    node.relay_proposals().await.unwrap_or_default().into_iter().filter(|proposal| !proposal.is_declined).collect()
+    node.relay_proposals().await.or_log().into_iter().filter(|proposal| !proposal.is_declined).collect()
 }
 
 /// Returns why an invitation to this room may not lead to its members.

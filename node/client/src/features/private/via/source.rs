@@ -1,7 +1,7 @@
 //! How a user names a relay: by its address, or by a team that uses it.
 
 use distchat_crdt::team::is_label;
-use distchat_node::{RelayAddress, RoomName, Secret, Team};
+use distchat_node::{Code, RelayAddress, RoomName, Secret, Team};
 
 use crate::rpc::{Client, Problem};
 
@@ -35,12 +35,12 @@ impl RelaySource {
     }
 
     /// Returns the address. `code` is the command's error code for a wrong address, which a wrong team gets, too.
-    pub(crate) async fn resolve(&self, node: &Client, code: &'static str) -> Result<RelayAddress, Problem> {
+    pub(crate) async fn resolve(&self, node: &Client, code: Code) -> Result<RelayAddress, Problem> {
         let (name, complaint) = match self {
             Self::Address(address) => return Ok(RelayAddress::clone(address)),
             Self::Team { name, complaint } => (name.expose(), complaint),
         };
-        let teams = if node.capabilities().teams { node.teams().await? } else { Vec::new() };
+        let teams = node.teams().await?;
         let is_known = teams.iter().any(|team| team.name == *name);
         if !is_known {
             return Err(Problem::new(code, with_usable_teams(complaint, &teams)));

@@ -73,11 +73,11 @@ fn form_payload(form: &str, charset: Option<&'static Encoding>) -> Result<Value,
     // `form_urlencoded` would take the escapes for UTF-8, and replace those that are not.
     let field = field.replace('+', " ");
     let bytes: Vec<u8> = percent_decode_str(&field).collect();
-    let field = decode(&bytes, charset)?;
-    // Shell scripts often do not encode the form, so an `&` in the text cuts the field short. Then try the whole form.
+    let payload = match decode(&bytes, charset) {
+        Ok(field) => lenient::parse(&field).map_err(Invalid::Json),
+        Err(error) => Err(error.into()),
+    };
+    // Shell scripts often do not encode the form, so an `&` or a `%` in the text is misread. Then try the whole form.
     let unencoded = || lenient::parse(form.strip_prefix("payload=")?).ok();
-    match lenient::parse(&field) {
-        Ok(payload) => Ok(payload),
-        Err(error) => unencoded().ok_or(Invalid::Json(error)),
-    }
+    payload.or_else(|error| unencoded().ok_or(error))
 }

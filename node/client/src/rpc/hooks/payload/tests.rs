@@ -31,6 +31,7 @@ fn payloads_become_readable_texts() {
             "🤖 🤔 🤩 🇨🇭 🐞 :ours:",
         ),
         (r#"payload={"text":"R&D 5%"}"#, "R&D 5%"),
+        (r#"payload={"text":"3%failed"}"#, "3%failed"),
         (
             r#"{"attachments":[{"title":"Down","title_link":"http://x","fallback":"no"},{"fallback":"yes"}]}"#,
             "*Down* (http://x)\nyes",

@@ -6,10 +6,9 @@ use std::io;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
-use distchat_client::rpc::exit::{Failure, IN_USE};
 use distchat_node::durable;
 use distchat_node::relay::{self, RelayError};
-use distchat_node::{Config, Multiaddr, RelayAddress};
+use distchat_node::{Code, Config, Multiaddr, RelayAddress};
 
 use super::options::Options;
 use super::system::{self, if_found, unusable};
@@ -17,6 +16,7 @@ use super::unit;
 use crate::cli::args::EarlyExit;
 use crate::cli::commands::relay::{DIRECTORY, directory};
 use crate::cli::settings;
+use distchat_client::rpc::Problem;
 
 /// Holds the copy until it is whole.
 const UNFINISHED_COPY: &str = "/var/lib/distchat-relay/.relay.part";
@@ -24,7 +24,7 @@ const UNFINISHED_COPY: &str = "/var/lib/distchat-relay/.relay.part";
 const LAST_OPTIONS: &str = "last-options";
 
 /// Notes the options of the relay that has just started, for a later move.
-pub(in crate::cli) fn record_options(config: &Config) -> Result<(), Failure> {
+pub(in crate::cli) fn record_options(config: &Config) -> Result<(), Problem> {
     let path = directory(config)?.join(LAST_OPTIONS);
     let text = Options::given(config)?.written_into("");
     system::write(&path, text.as_bytes(), 0o600).map_err(unusable(&path))
@@ -40,7 +40,7 @@ pub(super) struct HandRunRelay {
 
 impl HandRunRelay {
     /// Fails if it still runs, or if there are two.
-    pub(super) fn find(config: &Config) -> Result<Option<Self>, Failure> {
+    pub(super) fn find(config: &Config) -> Result<Option<Self>, Problem> {
         let mut found: Option<Self> = None;
         for folder in folders_to_search(config)? {
             let Some(address) = address_in(&folder)? else { continue };
@@ -58,7 +58,7 @@ impl HandRunRelay {
     }
 
     /// Returns the options with which it ran. Of a relay up to release 0.6, only a configured `listen` is known.
-    pub(super) fn options(&self, notices: &mut Vec<String>) -> Result<Options, Failure> {
+    pub(super) fn options(&self, notices: &mut Vec<String>) -> Result<Options, Problem> {
         let path = self.folder.join(LAST_OPTIONS);
         if let Some(text) = if_found(fs::read_to_string(&path), &path)? {
             return Ok(Options::read(&text));
@@ -70,17 +70,17 @@ impl HandRunRelay {
         if is_callers { Options::listening_on(&caller.listen) } else { Ok(Options::default()) }
     }
 
-    pub(super) fn check_is_copy_of(&self, installed: &RelayAddress) -> Result<(), Failure> {
+    pub(super) fn check_is_copy_of(&self, installed: &RelayAddress) -> Result<(), Problem> {
         if self.address == *installed {
             return Ok(());
         }
         Err(self.conflict_with(Path::new(unit::RELAY_FOLDER), installed))
     }
 
-    fn conflict_with(&self, other_folder: &Path, other: &RelayAddress) -> Failure {
+    fn conflict_with(&self, other_folder: &Path, other: &RelayAddress) -> Problem {
         let first = format!("{} for {}", self.folder.display(), self.address.place());
         let second = format!("{} for {}", other_folder.display(), other.place());
-        Failure::usage(format!(
+        Problem::usage(format!(
             "there are two relays, so nothing was changed: {first}, and {second}. Rename the folder of the one that \
              your team does not use, and try again. `distchat relay --address --data-dir DIR` prints the address of \
              DIR/.relay"
@@ -88,7 +88,7 @@ impl HandRunRelay {
     }
 
     /// The service must be stopped, and have no key. Leftovers of a failed start are replaced.
-    pub(super) fn copy_to_service(&self) -> Result<(), Failure> {
+    pub(super) fn copy_to_service(&self) -> Result<(), Problem> {
         let unfinished = Path::new(UNFINISHED_COPY);
         system::delete_folder(unfinished)?;
         if let Err(failure) = self.copy_files(unfinished) {
@@ -105,7 +105,7 @@ impl HandRunRelay {
         Ok(())
     }
 
-    fn copy_files(&self, target: &Path) -> Result<(), Failure> {
+    fn copy_files(&self, target: &Path) -> Result<(), Problem> {
         DirBuilder::new().recursive(true).mode(0o700).create(target).map_err(unusable(target))?;
         for name in self.file_names().map_err(unusable(&self.folder))? {
             system::copy(&self.folder.join(&name), &target.join(&name), 0o600)?;
@@ -147,7 +147,7 @@ impl HandRunRelay {
 }
 
 /// Returns the address of the relay in a folder, if there is one.
-pub(super) fn address_in(folder: &Path) -> Result<Option<RelayAddress>, Failure> {
+pub(super) fn address_in(folder: &Path) -> Result<Option<RelayAddress>, Problem> {
     match relay::address(folder) {
         Ok(address) => Ok(Some(address)),
         Err(RelayError::Missing(_)) => Ok(None),
@@ -156,7 +156,7 @@ pub(super) fn address_in(folder: &Path) -> Result<Option<RelayAddress>, Failure>
 }
 
 /// Returns the folder of `--data-dir`, or else those of root and of the caller of sudo. The service's is left out.
-fn folders_to_search(config: &Config) -> Result<Vec<PathBuf>, Failure> {
+fn folders_to_search(config: &Config) -> Result<Vec<PathBuf>, Problem> {
     let mut candidates = vec![directory(config)?];
     if config.data_dir.is_none()
         && let Ok(user) = std::env::var("SUDO_USER")
@@ -180,13 +180,13 @@ struct UserSettings {
 }
 
 /// Returns a user's settings, as far as they are known without their variables, which sudo drops.
-fn settings_of(user: &str) -> Result<UserSettings, Failure> {
+fn settings_of(user: &str) -> Result<UserSettings, Problem> {
     const HOME_FIELD: usize = 5;
     let account = system::run("getent", &["passwd", "--", user])?;
     let home = Path::new(account.split(':').nth(HOME_FIELD).unwrap_or("/"));
     let variable = |name: &str| (name == "XDG_CONFIG_HOME").then(|| home.join(".config").into_os_string());
     let loaded = settings::load([OsString::from("distchat")], &variable, settings::read);
-    let loaded = loaded.map_err(|(EarlyExit::Asked(why) | EarlyExit::Wrong(why))| Failure::usage(why))?;
+    let loaded = loaded.map_err(|(EarlyExit::Asked(why) | EarlyExit::Wrong(why))| Problem::usage(why))?;
     let data_dir = match loaded.args.data_dir {
         Some(configured) => home.join(configured.strip_prefix("~").unwrap_or(&configured)),
         None => home.join(".local/share/distchat"),
@@ -195,7 +195,7 @@ fn settings_of(user: &str) -> Result<UserSettings, Failure> {
 }
 
 /// Takes the lock that a running relay holds.
-fn lock(folder: &Path) -> Result<Option<File>, Failure> {
+fn lock(folder: &Path) -> Result<Option<File>, Problem> {
     let path = folder.join("relay.lock");
     let Some(file) = if_found(File::options().write(true).open(&path), &path)? else { return Ok(None) };
     match file.try_lock() {
@@ -203,7 +203,7 @@ fn lock(folder: &Path) -> Result<Option<File>, Failure> {
         Err(TryLockError::WouldBlock) => {
             let message =
                 format!("the relay in {} is still running: stop it with Ctrl-C, and try again", folder.display());
-            Err(Failure { message, code: IN_USE })
+            Err(Problem { message, code: Code::InUse })
         }
         Err(TryLockError::Error(error)) => Err(unusable(&path)(error)),
     }

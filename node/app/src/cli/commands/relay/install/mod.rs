@@ -11,7 +11,6 @@ mod unit;
 use std::fs::File;
 use std::path::Path;
 
-use distchat_client::rpc::exit::Failure;
 use distchat_node::relay;
 use distchat_node::{Config, RelayAddress};
 
@@ -20,6 +19,7 @@ pub(super) use self::by_hand::record_options;
 use self::options::Options;
 use self::system::{SavedFile, unusable};
 pub(super) use self::unit::{hint_if_installed, report_ready};
+use distchat_client::rpc::Problem;
 
 const LOCK: &str = "/run/distchat-relay-install.lock";
 
@@ -30,7 +30,7 @@ pub(super) struct Installed {
 }
 
 /// Installs the service, or updates it, and waits until it listens.
-pub(super) fn run(config: &Config) -> Result<Installed, Failure> {
+pub(super) fn run(config: &Config) -> Result<Installed, Problem> {
     let given = Options::given(config)?;
     system::check_systemd_and_root()?;
     let lock = File::create(LOCK).map_err(unusable(Path::new(LOCK)))?;
@@ -57,7 +57,7 @@ pub(super) fn run(config: &Config) -> Result<Installed, Failure> {
             Ok(()) => "The relay and its options are as before".to_owned(),
             Err(second) => format!("Going back has failed, too: {}", second.message),
         };
-        return Err(Failure::unexpected(format!("{}. {outcome}", failure.message)));
+        return Err(Problem::unexpected(format!("{}. {outcome}", failure.message)));
     }
 
     if let Err(failure) = unit::delete_saved_program() {
@@ -80,7 +80,7 @@ pub(super) fn run(config: &Config) -> Result<Installed, Failure> {
 }
 
 /// Returns the relay that must move to the service. `None` if the service keeps its own, or makes a new one.
-fn choose_relay(config: &Config, given: &Options, notices: &mut Vec<String>) -> Result<Option<HandRunRelay>, Failure> {
+fn choose_relay(config: &Config, given: &Options, notices: &mut Vec<String>) -> Result<Option<HandRunRelay>, Problem> {
     let installed = by_hand::address_in(Path::new(unit::RELAY_FOLDER))?;
     match (HandRunRelay::find(config)?, installed) {
         (Some(found), None) => Ok(Some(found)),
@@ -95,7 +95,7 @@ fn choose_relay(config: &Config, given: &Options, notices: &mut Vec<String>) -> 
             notices.push("no earlier relay was found, so this one has a new address".to_owned());
             Ok(None)
         }
-        (None, None) => Err(Failure::usage(
+        (None, None) => Err(Problem::usage(
             "no relay was found: give either --public HOST for a new one, or the --data-dir with which yours ran"
                 .to_owned(),
         )),
@@ -107,7 +107,7 @@ fn start(
     program: &Path,
     options: &Options,
     to_move: Option<&HandRunRelay>,
-) -> Result<(), Failure> {
+) -> Result<(), Problem> {
     earlier.options.replace(&options.written_into(earlier.options.text()))?;
     earlier.unit.replace(&unit::text(program))?;
     unit::reload()?;
@@ -128,7 +128,7 @@ struct EarlierService {
 }
 
 impl EarlierService {
-    fn read() -> Result<Self, Failure> {
+    fn read() -> Result<Self, Problem> {
         Ok(Self {
             unit: SavedFile::read(unit::FILE)?,
             options: SavedFile::read(options::FILE)?,
@@ -138,12 +138,12 @@ impl EarlierService {
     }
 
     /// Fails if the service runs a relay in another folder, whose users would be cut off.
-    fn check_is_replaceable(&self) -> Result<(), Failure> {
+    fn check_is_replaceable(&self) -> Result<(), Problem> {
         let has_key = by_hand::address_in(Path::new(unit::RELAY_FOLDER))?.is_some();
         if has_key || !self.was_active {
             return Ok(());
         }
-        Err(Failure::usage(format!(
+        Err(Problem::usage(format!(
             "the service runs a relay outside of {}, so nothing was changed. To keep its address, run `sudo systemctl \
              stop {}`, and repeat this command with that relay's --data-dir",
             unit::DATA_DIR,
@@ -151,7 +151,7 @@ impl EarlierService {
         )))
     }
 
-    fn restore(&self, copied: Option<&HandRunRelay>) -> Result<(), Failure> {
+    fn restore(&self, copied: Option<&HandRunRelay>) -> Result<(), Problem> {
         unit::restore_program()?;
         self.options.restore()?;
         if Path::new(unit::FILE).exists() {

@@ -3,11 +3,11 @@
 use std::ffi::OsString;
 
 use clap::{ArgMatches, Args as _, Command};
-use distchat_client::rpc::exit::Failure;
 use distchat_node::{Config, Lifetime, Multiaddr};
 
 use crate::cli::args::{self, EarlyExit};
 use crate::cli::commands::relay::{Relay, sockets};
+use distchat_client::rpc::Problem;
 
 pub(super) const FILE: &str = "/etc/default/distchat-relay";
 const ASSIGNMENT: &str = "OPTIONS=";
@@ -18,11 +18,11 @@ pub(super) struct Options(Vec<String>);
 
 impl Options {
     /// Returns where to listen, and all options of `relay` that have a value, as they were typed.
-    pub(super) fn given(config: &Config) -> Result<Self, Failure> {
+    pub(super) fn given(config: &Config) -> Result<Self, Problem> {
         let mut options = Self::listening_on(&config.listen)?;
         let line: Vec<OsString> = std::env::args_os().collect();
         let typed =
-            args::parse(&line).map_err(|(EarlyExit::Asked(why) | EarlyExit::Wrong(why))| Failure::usage(why))?;
+            args::parse(&line).map_err(|(EarlyExit::Asked(why) | EarlyExit::Wrong(why))| Problem::usage(why))?;
         let Some((_, typed)) = typed.subcommand() else { return Ok(options) };
         let command = Relay::augment_args(Command::new("relay"));
         for argument in command.get_arguments().filter(|argument| argument.get_action().takes_values()) {
@@ -39,7 +39,7 @@ impl Options {
         Ok(options)
     }
 
-    pub(super) fn listening_on(addresses: &[Multiaddr]) -> Result<Self, Failure> {
+    pub(super) fn listening_on(addresses: &[Multiaddr]) -> Result<Self, Problem> {
         let mut options = Self::default();
         for socket in sockets(addresses)? {
             options.add("listen", &socket.to_string())?;
@@ -48,9 +48,9 @@ impl Options {
     }
 
     /// Refuses a value that systemd would split or interpret.
-    fn add(&mut self, name: &str, value: &str) -> Result<(), Failure> {
+    fn add(&mut self, name: &str, value: &str) -> Result<(), Problem> {
         if !is_plain(value) {
-            return Err(Failure::usage(format!("write the value of --{name} without spaces or special characters")));
+            return Err(Problem::usage(format!("write the value of --{name} without spaces or special characters")));
         }
         self.0.push(format!("--{name}={value}"));
         Ok(())

@@ -6,12 +6,12 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use distchat_client::rpc::exit::Failure;
 use distchat_node::durable::{self, Readers, Replacement};
 
 use crate::cli::commands::relay::no_systemd;
+use distchat_client::rpc::Problem;
 
-pub(super) fn check_systemd_and_root() -> Result<(), Failure> {
+pub(super) fn check_systemd_and_root() -> Result<(), Problem> {
     if !Path::new("/run/systemd/system").is_dir() {
         return Err(no_systemd());
     }
@@ -19,24 +19,24 @@ pub(super) fn check_systemd_and_root() -> Result<(), Failure> {
         // The whole path, because sudo does not search the user's own folders.
         let program = own_program()?;
         let command = format!("sudo {} relay --install", program.display());
-        return Err(Failure::unexpected(format!(
+        return Err(Problem::unexpected(format!(
             "only root can install a service: run `{command}`, with the same options"
         )));
     }
     Ok(())
 }
 
-pub(super) fn own_program() -> Result<PathBuf, Failure> {
-    std::env::current_exe().map_err(|error| Failure::unexpected(format!("the program cannot find itself: {error}")))
+pub(super) fn own_program() -> Result<PathBuf, Problem> {
+    std::env::current_exe().map_err(|error| Problem::unexpected(format!("the program cannot find itself: {error}")))
 }
 
-pub(super) fn unusable(path: &Path) -> impl Fn(io::Error) -> Failure {
-    move |error| Failure::unexpected(format!("{} cannot be used: {error}", path.display()))
+pub(super) fn unusable(path: &Path) -> impl Fn(io::Error) -> Problem {
+    move |error| Problem::unexpected(format!("{} cannot be used: {error}", path.display()))
 }
 
 /// Runs a tool, and returns its output.
-pub(super) fn run(tool: &str, arguments: &[&str]) -> Result<String, Failure> {
-    let failed = |cause: String| Failure::unexpected(format!("`{tool} {}` has failed: {cause}", arguments.join(" ")));
+pub(super) fn run(tool: &str, arguments: &[&str]) -> Result<String, Problem> {
+    let failed = |cause: String| Problem::unexpected(format!("`{tool} {}` has failed: {cause}", arguments.join(" ")));
     // After a plain `su`, root lacks the folder of `useradd`.
     let mut folders = std::env::var_os("PATH").unwrap_or_else(|| "/usr/bin".into());
     folders.push(":/usr/sbin");
@@ -59,21 +59,21 @@ pub(super) fn write(path: &Path, mut content: impl Read, mode: u32) -> io::Resul
     replacement.finish()
 }
 
-pub(super) fn write_text(path: &Path, text: &str) -> Result<(), Failure> {
+pub(super) fn write_text(path: &Path, text: &str) -> Result<(), Problem> {
     write(path, text.as_bytes(), 0o644).map_err(unusable(path))
 }
 
-pub(super) fn copy(from: &Path, to: &Path, mode: u32) -> Result<(), Failure> {
+pub(super) fn copy(from: &Path, to: &Path, mode: u32) -> Result<(), Problem> {
     let content = File::open(from).map_err(unusable(from))?;
     write(to, content, mode).map_err(unusable(to))
 }
 
-pub(super) fn delete_folder(folder: &Path) -> Result<(), Failure> {
+pub(super) fn delete_folder(folder: &Path) -> Result<(), Problem> {
     if_found(fs::remove_dir_all(folder), folder).map(drop)
 }
 
 /// Takes the result of using a path. It is no error if nothing is there.
-pub(super) fn if_found<T>(result: io::Result<T>, path: &Path) -> Result<Option<T>, Failure> {
+pub(super) fn if_found<T>(result: io::Result<T>, path: &Path) -> Result<Option<T>, Problem> {
     match result {
         Ok(value) => Ok(Some(value)),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
@@ -88,7 +88,7 @@ pub(super) struct SavedFile {
 }
 
 impl SavedFile {
-    pub(super) fn read(path: &'static str) -> Result<Self, Failure> {
+    pub(super) fn read(path: &'static str) -> Result<Self, Problem> {
         let path = Path::new(path);
         Ok(Self { path, text: if_found(fs::read_to_string(path), path)? })
     }
@@ -98,11 +98,11 @@ impl SavedFile {
         self.text.as_deref().unwrap_or_default()
     }
 
-    pub(super) fn replace(&self, text: &str) -> Result<(), Failure> {
+    pub(super) fn replace(&self, text: &str) -> Result<(), Problem> {
         write_text(self.path, text)
     }
 
-    pub(super) fn restore(&self) -> Result<(), Failure> {
+    pub(super) fn restore(&self) -> Result<(), Problem> {
         match &self.text {
             Some(text) => self.replace(text),
             None => if_found(fs::remove_file(self.path), self.path).map(drop),

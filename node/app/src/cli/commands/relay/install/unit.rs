@@ -7,9 +7,8 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::path::{Path, PathBuf};
 
-use distchat_client::rpc::exit::Failure;
-
 use super::system;
+use distchat_client::rpc::Problem;
 
 /// The name of the unit, and of its user.
 pub(super) const NAME: &str = "distchat-relay";
@@ -32,7 +31,7 @@ pub(super) fn text(program: &Path) -> String {
 }
 
 /// Keeps a unit that was installed by hand, since it may have been edited. Returns a notice if so.
-pub(super) fn back_up_if_foreign(earlier: &str) -> Result<Option<String>, Failure> {
+pub(super) fn back_up_if_foreign(earlier: &str) -> Result<Option<String>, Problem> {
     if earlier.is_empty() || earlier.starts_with(MARK) {
         return Ok(None);
     }
@@ -41,7 +40,7 @@ pub(super) fn back_up_if_foreign(earlier: &str) -> Result<Option<String>, Failur
     Ok(Some(format!("the earlier unit is now {backup}; if you had changed it, use `sudo systemctl edit {NAME}`")))
 }
 
-pub(super) fn add_user() -> Result<(), Failure> {
+pub(super) fn add_user() -> Result<(), Problem> {
     let exists = system::run("getent", &["passwd", NAME]).is_ok();
     if !exists {
         system::run("useradd", &["--system", "--home-dir", DATA_DIR, "--shell", "/bin/false", NAME])?;
@@ -50,7 +49,7 @@ pub(super) fn add_user() -> Result<(), Failure> {
 }
 
 /// Returns a path at which the service can run this program. Its sandbox hides home folders, so that may be a copy.
-pub(super) fn provide_program() -> Result<PathBuf, Failure> {
+pub(super) fn provide_program() -> Result<PathBuf, Problem> {
     let own = system::own_program()?;
     if SYSTEM_PROGRAMS.map(Path::new).contains(&own.as_path()) {
         return Ok(own);
@@ -60,35 +59,35 @@ pub(super) fn provide_program() -> Result<PathBuf, Failure> {
 }
 
 /// Keeps the present copy of the program, if there is one, for [`restore_program`].
-pub(super) fn save_program() -> Result<(), Failure> {
+pub(super) fn save_program() -> Result<(), Problem> {
     delete_saved_program()?;
     system::if_found(fs::hard_link(PROGRAM_COPY, SAVED_PROGRAM), Path::new(SAVED_PROGRAM)).map(drop)
 }
 
-pub(super) fn restore_program() -> Result<(), Failure> {
+pub(super) fn restore_program() -> Result<(), Problem> {
     system::if_found(fs::rename(SAVED_PROGRAM, PROGRAM_COPY), Path::new(PROGRAM_COPY))?;
     // If the copy was not replaced, renaming leaves both of its names.
     delete_saved_program()
 }
 
-pub(super) fn delete_saved_program() -> Result<(), Failure> {
+pub(super) fn delete_saved_program() -> Result<(), Problem> {
     system::if_found(fs::remove_file(SAVED_PROGRAM), Path::new(SAVED_PROGRAM)).map(drop)
 }
 
-pub(super) fn systemctl(verb: &str) -> Result<(), Failure> {
+pub(super) fn systemctl(verb: &str) -> Result<(), Problem> {
     system::run("systemctl", &[verb, NAME]).map(drop)
 }
 
-pub(super) fn reload() -> Result<(), Failure> {
+pub(super) fn reload() -> Result<(), Problem> {
     system::run("systemctl", &["daemon-reload"]).map(drop)
 }
 
 /// Starts the service. systemd answers when the relay has called [`report_ready`], or has ended.
-pub(super) fn start() -> Result<(), Failure> {
+pub(super) fn start() -> Result<(), Problem> {
     let started_at = jiff::Timestamp::now().as_second();
     let Err(failure) = systemctl("start") else { return Ok(()) };
     let cause = logged_error(started_at).unwrap_or(failure.message);
-    Err(Failure::unexpected(format!("the service does not start: {cause}")))
+    Err(Problem::unexpected(format!("the service does not start: {cause}")))
 }
 
 /// Returns the last error with which the relay has ended since this Unix time.

@@ -1,7 +1,11 @@
 //! Errors, worded so that users know what to do.
 
+mod code;
+
 use distchat_crdt::RoomName;
 use thiserror::Error;
+
+pub use self::code::Code;
 
 /// An invalid nick. A valid one has 1 to 32 characters besides the blanks around it, and no control character.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
@@ -44,7 +48,7 @@ pub enum RoomError {
         max: usize,
     },
     /// The room's task crashed too often.
-    #[error("room `{0}` has failed: `/restart {0}` starts it again, and no messages are lost")]
+    #[error("room `{0}` has failed, but no messages are lost")]
     Failed(RoomName),
     /// The room is paused, and takes in nothing new. A message that it refuses does not appear when the room resumes.
     /// There is one exception: if the disk fails without saying what it has saved, and the process is killed before the
@@ -73,6 +77,35 @@ pub enum RoomError {
     /// Receipts were requested for a message that this node does not have.
     #[error("it is not known who has received this message, because it is not on this computer")]
     NoReceipt,
+    /// The token has posted something else.
+    #[error("this token was used for another message, so nothing was posted: take a new one")]
+    TokenReused,
+    /// The post is about a line that has expired, or has not arrived.
+    #[error("this message has disappeared, or is not on this computer")]
+    TargetGone,
+    /// The post is about a line from before a move.
+    #[error("this message was written in {room}: it can only be deleted, and only there")]
+    TargetInEarlierRoom {
+        /// The room that has the line.
+        room: RoomName,
+    },
+    /// The user is no admin.
+    #[error("only an admin of the room's team can hide a message, or show it again")]
+    MayNotHide,
+    /// The user has given the line as many emoji as are allowed.
+    #[error("you can give a message at most {max} reactions: take one back first", max = super::limits::MAX_REACTIONS)]
+    TooManyReactions,
+    /// A reaction in words would stand beside another.
+    #[error("a reaction in words cannot be combined with another one: take yours back first")]
+    TextAmongReactions,
+    /// The request does not fit the profile, as when a limit is reached.
+    #[error("{why}")]
+    Refused {
+        /// What kind of refusal it is.
+        code: Code,
+        /// What is wrong and what to do.
+        why: String,
+    },
     /// The node has shut down.
     #[error("distchat has shut down")]
     Closed,
@@ -86,54 +119,29 @@ pub enum RoomError {
 
 impl RoomError {
     /// A short name for programs.
-    pub fn code(&self) -> &'static str {
+    pub fn code(&self) -> Code {
         match self {
-            Self::TooLong { .. } => "too-long",
-            Self::Empty => "empty",
-            Self::Nick(_) => "bad-nick",
-            Self::PageTooLong { .. } => "page-too-long",
-            Self::TooManyRooms { .. } => "too-many-rooms",
-            Self::Failed(_) => "room-failed",
-            Self::Paused { .. } => "room-paused",
-            Self::WrongReader { .. } => "wrong-reader",
-            Self::Left(_) => "room-not-open",
-            Self::Crashed(_) => "room-crashed",
-            Self::NoReceipt => "no-receipt",
-            Self::Closed => "closed",
-            Self::Clock => "clock",
-            // A `PostError` has no variant, so it is recognized by its text.
-            Self::Store(_) if *self == Self::from(PostError::TokenReused) => "token-reused",
-            Self::Store(_) if *self == Self::from(PostError::MayNotHide) => "not-allowed",
-            Self::Store(_) if *self == Self::from(PostError::TooManyReactions) => "not-allowed",
-            Self::Store(_) if *self == Self::from(PostError::TextAmongReactions) => "not-allowed",
-            Self::Store(_) => "store",
+            Self::TooLong { .. } => Code::TooLong,
+            Self::Empty => Code::Empty,
+            Self::Nick(_) => Code::BadNick,
+            Self::PageTooLong { .. } => Code::PageTooLong,
+            Self::TooManyRooms { .. } => Code::TooManyRooms,
+            Self::Failed(_) => Code::RoomFailed,
+            Self::Paused { .. } => Code::RoomPaused,
+            Self::WrongReader { .. } => Code::WrongReader,
+            Self::Left(_) => Code::RoomNotOpen,
+            Self::Crashed(_) => Code::RoomCrashed,
+            Self::NoReceipt => Code::NoReceipt,
+            Self::Closed => Code::Closed,
+            Self::Clock => Code::Clock,
+            Self::TokenReused => Code::TokenReused,
+            Self::TargetGone => Code::NoSuchMessage,
+            Self::TargetInEarlierRoom { .. } | Self::MayNotHide | Self::TooManyReactions | Self::TextAmongReactions => {
+                Code::NotAllowed
+            }
+            Self::Refused { code, .. } => *code,
+            Self::Store(_) => Code::Store,
         }
-    }
-}
-
-/// Why a post is refused, where [`RoomError`] has no variant for the reason.
-#[derive(Debug, Error)]
-pub(crate) enum PostError {
-    #[error("this token was used for another message, so nothing was posted: take a new one")]
-    TokenReused,
-    /// The same for a batch of texts. It keeps the code `store`, with which it was released.
-    #[error("this token was used for other texts: take a new one")]
-    TokenReusedForTexts,
-    #[error("this message was written in {room}: it can only be deleted, and only there")]
-    TargetInEarlierRoom { room: RoomName },
-    #[error("this message has disappeared, or is not on this computer")]
-    TargetGone,
-    #[error("only an admin of the room's team can hide a message, or show it again")]
-    MayNotHide,
-    #[error("you can give a message at most {max} reactions: take one back first", max = super::limits::MAX_REACTIONS)]
-    TooManyReactions,
-    #[error("a reaction in words cannot be combined with another one: take yours back first")]
-    TextAmongReactions,
-}
-
-impl From<PostError> for RoomError {
-    fn from(error: PostError) -> Self {
-        Self::Store(error.to_string())
     }
 }
 
@@ -165,13 +173,13 @@ pub enum SearchError {
 
 impl SearchError {
     /// A short name for programs.
-    pub fn code(&self) -> &'static str {
+    pub fn code(&self) -> Code {
         match self {
-            Self::Empty => "no-words",
-            Self::TooMany { .. } => "too-many-words",
-            Self::Stopped => "search-crashed",
-            Self::Closed => "closed",
-            Self::Failed(_) => "search",
+            Self::Empty => Code::NoWords,
+            Self::TooMany { .. } => Code::TooManyWords,
+            Self::Stopped => Code::SearchCrashed,
+            Self::Closed => Code::Closed,
+            Self::Failed(_) => Code::Search,
         }
     }
 }
