@@ -486,7 +486,8 @@ fn text_report_explains_findings() {
     let finished = doctor_with_address(&lan).plain().options(["doctor"]).run(b"");
     assert_eq!(finished.code, Some(APART));
     let text = finished.stdout.join("\n");
-    assert!(text.starts_with("ERROR    [eth0 in] incoming mDNS is blocked on eth0\n         why: "), "{text}");
+    assert!(text.starts_with("ERROR    something on this computer may keep it from finding others"), "{text}");
+    assert!(text.contains("\n         saw: [eth0 in] incoming mDNS is blocked on eth0\n         why: "), "{text}");
     assert!(text.contains("\n         do:  allow incoming UDP port 5353 on eth0"), "{text}");
     assert!(finished.stderr.iter().any(|line| line == "* listening for other computers"), "{finished:#?}");
 }
