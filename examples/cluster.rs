@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 
 use anyhow::{Context, Result, ensure};
 use distchat_examples::{connect, local, start, wait};
-use distchat_node::{Config, Node, Update};
+use distchat_node::{Builder, Update};
 
 #[tokio::main]
 async fn main() -> Result<()> {
@@ -32,13 +32,12 @@ async fn main() -> Result<()> {
 
     println!("two more, which nobody connects: they meet by a directory of this machine");
     let meeting_place = tempfile::tempdir()?;
-    let run_dir = Some(meeting_place.path().to_owned());
-    let on_this_machine = |name: &str| -> Result<Config> {
-        Ok(Config { memory: true, same_machine: true, run_dir: run_dir.clone(), ..local(name)? })
+    let on_this_machine = |name: &str| -> Result<Builder> {
+        Ok(local(name)?.memory(true).same_machine(true).run_dir(meeting_place.path()))
     };
-    let four = Node::start(on_this_machine("node4")?).await?;
+    let four = on_this_machine("node4")?.start().await?;
     let mut events = four.subscribe();
-    let five = Node::start(on_this_machine("node5")?).await?;
+    let five = on_this_machine("node5")?.start().await?;
     let met = wait(&mut events, |event| matches!(event, Update::Peer { connected: true, .. })).await?;
     let Update::Peer { peer_id, .. } = met else { return Err(anyhow::anyhow!("not a peer")) };
     ensure!(peer_id == five.peer_id(), "node4 met somebody else");

@@ -10,19 +10,18 @@
 
 use anyhow::{Result, ensure};
 use distchat_examples::{connect, local, start, wait_for_agreement, wait_for_lines};
-use distchat_node::{Config, Node, Page, Post};
+use distchat_node::{Builder, Page, Post};
 
 #[tokio::main]
 async fn main() -> Result<()> {
     let disk = tempfile::tempdir()?;
     // Carol's history is on disk, so that she can come back as a new process.
-    let carol_config =
-        || -> Result<Config> { Ok(Config { data_dir: Some(disk.path().to_owned()), ..local("carol")? }) };
+    let carol_config = || -> Result<Builder> { Ok(local("carol")?.data_dir(disk.path())) };
     let name = "general".parse()?;
 
     let alice = start("alice").await?;
     let bob = start("bob").await?;
-    let carol = Node::start(carol_config()?).await?;
+    let carol = carol_config()?.start().await?;
     connect(&alice, &bob).await?;
     connect(&carol, &alice).await?;
     let at_alice = alice.open_room(&name).await?;
@@ -42,7 +41,7 @@ async fn main() -> Result<()> {
     alice.shutdown().await;
     println!("alice, who said it, is gone, too; bob wrote nothing and holds it all");
 
-    let carol = Node::start(carol_config()?).await?;
+    let carol = carol_config()?.start().await?;
     let at_carol = carol.open_room(&name).await?;
     let before = at_carol.lines(Page::Newest(50)).await?.len();
     ensure!(before == 1, "carol's own disk has what she had, and that is {before} messages");

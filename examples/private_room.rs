@@ -6,10 +6,10 @@
 
 use anyhow::{Context, Result, ensure};
 use distchat_examples::{PATIENCE, connect, local, wait_for_lines};
-use distchat_node::{Builder, Invitation, Node, Page, Post, Subscription, Update};
+use distchat_node::{Invitation, Node, Page, Post, Subscription, Update};
 
 async fn start(name: &str) -> Result<Node> {
-    Ok(Builder::from(local(name)?).memory(true).conversations(true).start().await?)
+    Ok(local(name)?.memory(true).conversations(true).start().await?)
 }
 
 async fn invited(updates: &mut Subscription<Update>) -> Option<Box<Invitation>> {

@@ -15,7 +15,7 @@ use std::{
 
 use anyhow::{Context, Result};
 use distchat_examples::local;
-use distchat_node::{Config, Node, Post, Room};
+use distchat_node::{Post, Room};
 use distchat_tests::{Key, Launch, Machine, Screen, Terminal};
 use futures::{StreamExt, stream::FuturesOrdered};
 
@@ -51,7 +51,7 @@ pub(crate) async fn run(history: &Path, scratch: &Path) -> Result<()> {
             std::fs::copy(file.path(), holder.join(file.file_name()))?;
         }
     }
-    let node = Node::start(Config { data_dir: Some(scratch.to_owned()), ..local("node0")? }).await?;
+    let node = local("node0")?.data_dir(scratch).start().await?;
     let room = node.open_room(&"general".parse()?).await?;
     let address = node.listeners().into_iter().next().context("it does not listen")?.to_string();
 

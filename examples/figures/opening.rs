@@ -8,7 +8,7 @@ use std::{
 
 use anyhow::{Context, Result, ensure};
 use distchat_examples::local;
-use distchat_node::{Config, Node, Page};
+use distchat_node::Page;
 
 use crate::machine;
 
@@ -51,7 +51,7 @@ pub(crate) async fn child(history: &Path) -> Result<()> {
     let base = machine::resident();
     let cpu = machine::cpu();
     let start = Instant::now();
-    let node = Node::start(Config { data_dir: Some(history.to_owned()), ..local("node0")? }).await?;
+    let node = local("node0")?.data_dir(history).start().await?;
     let started = start.elapsed();
     let start = Instant::now();
     let room = node.open_room(&"general".parse()?).await?;

@@ -7,7 +7,7 @@ use std::{
 
 use anyhow::{Context, Result, ensure};
 use distchat_examples::{connect, local};
-use distchat_node::{Change, Config, Node, Post, Room, Subscription, Update};
+use distchat_node::{Change, Node, Post, Room, Subscription, Update};
 use distchat_tests::transcript;
 use futures::{StreamExt, stream::FuturesOrdered};
 
@@ -32,8 +32,8 @@ pub(crate) struct Member {
 
 /// Starts a node whose history is in `disk`, and opens the room that all nodes are in.
 pub(crate) async fn member(disk: &Path, name: &str) -> Result<Member> {
-    let config = Config { data_dir: Some(disk.to_owned()), ..local(name)? };
-    let node = Node::start(config).await?;
+    let config = local(name)?.data_dir(disk);
+    let node = config.start().await?;
     let room = node.open_room(&"general".parse()?).await?;
     let events = node.subscribe();
     Ok(Member { node, room, events })

@@ -3,7 +3,7 @@
 use std::{future::Future, time::Duration};
 
 use anyhow::{Context, Result, bail};
-use distchat_node::{Config, Node, Page, Room, Subscription, Update};
+use distchat_node::{Builder, Node, Page, Room, Subscription, Update};
 
 /// How long an example waits for anything before it fails.
 pub const PATIENCE: Duration = Duration::from_secs(20);
@@ -13,22 +13,16 @@ pub const PATIENCE: Duration = Duration::from_secs(20);
 /// # Errors
 /// If the node does not start.
 pub async fn start(name: &str) -> Result<Node> {
-    let config = Config { memory: true, ..local(name)? };
-    Node::start(config).await.with_context(|| format!("{name} does not start"))
+    let config = local(name)?.memory(true);
+    config.start().await.with_context(|| format!("{name} does not start"))
 }
 
 /// Returns the configuration of a node that listens on loopback only, and does not look for others.
 ///
 /// # Errors
 /// Never: the addresses are fixed.
-pub fn local(name: &str) -> Result<Config> {
-    Ok(Config {
-        profile: name.into(),
-        mdns: false,
-        same_machine: false,
-        listen: vec!["/ip4/127.0.0.1/tcp/0".parse()?],
-        ..Config::default()
-    })
+pub fn local(name: &str) -> Result<Builder> {
+    Ok(Node::builder().profile(name).mdns(false).same_machine(false).listen(["/ip4/127.0.0.1/tcp/0".parse()?]))
 }
 
 /// Connects `from` to `to`, as `Node.connect` does in Elixir, and waits until both nodes know.

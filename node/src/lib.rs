@@ -45,7 +45,7 @@
 //!
 //! ## Running a node
 //!
-//! * **Configure and start:** [`Builder`], [`Config`], [`DEFAULT_PORT`], [`StartError`]
+//! * **Configure and start:** [`Builder`], [`DEFAULT_PORT`], [`StartError`]
 //! * **Tell errors apart:** [`Code`]
 //! * **Follow what happens:** [`Subscription`], [`Update`], [`Reaction`]
 //! * **Connect to peers:** [`Multiaddr`], [`PeerId`], [`PeerInfo`], [`Remembered`], [`ConnectError`]
@@ -177,7 +177,6 @@ pub use model::update::trace::{Trace, Tracing, Transfer};
 pub use model::update::{Subscription, Update};
 pub use model::verify::{Fault, MAX_PROBLEMS, Problem, RoomReport, Verified, VerifyError};
 pub use net::{ConnectError, Counters, DEFAULT_PORT, Remembered, probe};
-pub use node::config::Config;
 pub use node::error::StartError;
 pub use node::verification::Verification;
 pub use node::{

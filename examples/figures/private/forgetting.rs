@@ -8,7 +8,7 @@ use std::{
 
 use anyhow::{Context, Result, ensure};
 use distchat_examples::{connect, local};
-use distchat_node::{Builder, Post};
+use distchat_node::Post;
 use distchat_tests::{Chat, Machine, PATIENCE, clock::Clock, gauge, is, is_message};
 use tokio::task::block_in_place;
 
@@ -38,7 +38,7 @@ pub(crate) async fn run(disk: &Path) -> Result<()> {
 }
 
 async fn latency(disk: &Path) -> Result<()> {
-    let start = async |name| anyhow::Ok(Builder::from(local(name)?).data_dir(disk).start().await?);
+    let start = async |name| anyhow::Ok(local(name)?.data_dir(disk).start().await?);
     let ann = start("ann").await?;
     let bob = start("bob").await?;
     let label = "team".parse()?;

@@ -23,7 +23,7 @@ use distchat_crdt::{
     private::Conversation,
 };
 use distchat_examples::{connect, local};
-use distchat_node::{Builder, Node, Post, Room, RoomName};
+use distchat_node::{Node, Post, Room, RoomName};
 
 use crate::{
     machine::percentile,
@@ -38,7 +38,7 @@ const PINGS: usize = 100;
 const AUTHORS: u8 = 100;
 
 async fn start(disk: &Path, name: &str) -> Result<Node> {
-    Ok(Builder::from(local(name)?).data_dir(disk).conversations(true).start().await?)
+    Ok(local(name)?.data_dir(disk).conversations(true).start().await?)
 }
 
 pub(crate) async fn run(disk: &Path, envelopes: usize) -> Result<()> {
@@ -111,7 +111,7 @@ async fn burst(here: &Room, there: &Room) -> Result<Duration> {
 /// Measures the time from a node's start until it has tried all envelopes of a room.
 async fn scan(disk: &Path, envelopes: usize) -> Result<()> {
     // Without conversations, the node stores the envelopes and does not try to open them yet.
-    let node = Builder::from(local("carrier")?).data_dir(disk).conversations(false).start().await?;
+    let node = local("carrier")?.data_dir(disk).conversations(false).start().await?;
     let room = node.open_room(&"general".parse()?).await?;
     let wall_ms = SystemTime::now().duration_since(UNIX_EPOCH)?.as_millis().try_into()?;
     let clock = Clocks::default().read(Now { wall_ms, ..Now::default() });

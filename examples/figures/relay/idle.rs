@@ -11,7 +11,7 @@ use std::{
 
 use anyhow::{Result, ensure};
 use distchat_examples::local;
-use distchat_node::{Config, Node, Post, RelayState};
+use distchat_node::{Node, Post, RelayState};
 use distchat_tests::{Internet, Nat, Relay, gauge};
 use tokio::runtime::{Builder, Handle, Runtime};
 
@@ -94,7 +94,7 @@ fn start(net: &Internet, relay: &Relay, teams: &[usize]) -> Result<(Vec<Runtime>
 async fn member(relay: &str, nth: usize, team: usize, invitations: &mut Vec<String>) -> Result<Node> {
     let port = 8_000 + nth;
     let listen = vec![format!("/ip4/0.0.0.0/tcp/{port}").parse()?, format!("/ip4/0.0.0.0/udp/{port}/quic-v1").parse()?];
-    let node = Node::start(Config { memory: true, listen, ..local("member")? }).await?;
+    let node = local("member")?.memory(true).listen(listen).start().await?;
     let room = match invitations.get(team) {
         Some(invitation) => node.accept(invitation).await?,
         None => {

@@ -8,6 +8,7 @@ use super::{
     plan, relays,
     rooms::RoomEntry,
 };
+use crate::model::error::Code;
 use crate::model::private::{Contact, Standing};
 
 #[derive(Debug)]
@@ -21,7 +22,7 @@ pub(crate) enum Effect {
     LeftRelay(SecretName, RelayAddress),
     /// Another device has got a contact request.
     Request(Contact),
-    Warning(&'static str, String),
+    Warning(Code, String),
 }
 
 /// A room that has got another alias, or a successor.

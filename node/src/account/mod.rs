@@ -53,6 +53,7 @@ use self::{
     sharing::Baseline,
     teams::{Founding, TeamInput, Teams, adding},
 };
+use crate::model::error::Code;
 use crate::model::{
     devices::ledger::{Agreed, Ledger, Values},
     post::PostToken,
@@ -317,7 +318,7 @@ impl Step<'_> {
         self.account.intents.push(Intent { token, task });
     }
 
-    fn warn(&mut self, code: &'static str, message: String) {
+    fn warn(&mut self, code: Code, message: String) {
         self.warnings.push(Effect::Warning(code, message));
     }
 }

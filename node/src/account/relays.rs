@@ -17,6 +17,7 @@ use super::{
     observed::Observed,
     rooms::RoomEntry,
 };
+use crate::model::error::Code;
 use crate::model::private::{
     PrivateError,
     relay::{MAX_RELAYS, RelayProposal},
@@ -151,7 +152,7 @@ fn follow_host(step: &mut Step<'_>, before: &RoomEntry, observed: &Observed) {
             choose(step, &room, Some(new.clone()), observed.proposal(&room.name).map(|newest| newest.key));
             message += "; its members are not told the new address: `via` with the address does that";
         }
-        step.warn("host-changed", message);
+        step.warn(Code::HostChanged, message);
     }
 }
 

@@ -51,6 +51,7 @@ pub use self::{
     upload::Upload,
 };
 use crate::{
+    model::error::Code,
     model::{error::RoomError, file::FileError, update::Update},
     net::FileRequest,
     room::{FileChange, RoomContext, Slot, Span},
@@ -67,12 +68,6 @@ pub(crate) struct FileSettings {
     pub(crate) quota: u64,
     /// The size up to which files are fetched unasked. `u64::MAX` also includes a room's old files.
     pub(crate) fetch_up_to: u64,
-}
-
-impl Default for FileSettings {
-    fn default() -> Self {
-        Self { quota: 10 << 30, fetch_up_to: 0 }
-    }
 }
 
 /// What a node knows about files.
@@ -142,7 +137,8 @@ impl FileService {
         self.tasks.spawn(self.stop.clone().run_until_cancelled_owned(async move {
             let has_finished = restart::supervise("a task for files", || task(service.clone())).await;
             if !has_finished {
-                service.warn("files-stopped", "file transfers keep crashing: restart distchat; nothing is lost".into());
+                service
+                    .warn(Code::FilesStopped, "file transfers keep crashing: restart distchat; nothing is lost".into());
             }
         }));
     }
@@ -289,7 +285,7 @@ impl FileService {
             if was_whole {
                 let root = content.root.short();
                 let why = FileError::Damaged;
-                self.warn(why.code().as_str(), format!("the file with the hash {root}: {why}"));
+                self.warn(why.code(), format!("the file with the hash {root}: {why}"));
             }
         }
         read
@@ -305,8 +301,8 @@ impl FileService {
         self.tasks.spawn_blocking(work).await.map_err(|error| FileError::Io(error.to_string()))?
     }
 
-    fn warn(&self, code: &'static str, message: String) {
-        self.shared.events.emit(Update::Warning { code: code.into(), message });
+    fn warn(&self, code: Code, message: String) {
+        self.shared.events.emit(Update::Warning { code, message });
     }
 }
 

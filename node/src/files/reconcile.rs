@@ -58,7 +58,7 @@ fn report_failure(service: &FileService, error: FileError) {
     match error {
         // The room itself reports a history that cannot be read.
         FileError::Room(error) => tracing::debug!(%error, "files wait"),
-        error => service.warn(error.code().as_str(), format!("files wait: {error}")),
+        error => service.warn(error.code(), format!("files wait: {error}")),
     }
 }
 

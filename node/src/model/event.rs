@@ -46,7 +46,7 @@ pub enum RoomState {
     /// The room runs again after a crash. Nothing was lost.
     Restarted,
     /// The room accepts no new messages for now: the disk cannot be written to, or the room has reached its size limit
-    /// ([`crate::node::config::Config::room_limit`]). Its messages can still be read, and peers still get them. Once the disk works
+    /// ([`crate::Builder::room_limit`]). Its messages can still be read, and peers still get them. Once the disk works
     /// again, the room goes on by itself.
     Paused,
     /// The room crashed too often, or its history is damaged. It stays down until [`crate::Room::restart`].

@@ -65,6 +65,7 @@ use distchat_crdt::{
 use libp2p::{Multiaddr, PeerId};
 use tokio::sync::{mpsc, oneshot, watch};
 
+use crate::model::error::Code;
 use crate::model::private::gap::Lacked;
 use crate::util::poller::Poller;
 pub(crate) use address::tcp;
@@ -189,7 +190,7 @@ pub(crate) enum NetEvent {
     /// Something is wrong.
     Warning {
         /// A short identifier, for programs.
-        code: &'static str,
+        code: Code,
         /// What is wrong and what to do about it, for people.
         message: String,
     },

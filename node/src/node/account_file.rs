@@ -24,7 +24,7 @@ use crate::{
     net::teams::clearance::Clearances,
     node::{
         author_key::AuthorKey,
-        config::DEFAULT_PROFILE,
+        builder::DEFAULT_PROFILE,
         error::Unwritable,
         migrate::{self, VERSION},
         profile::{Profile, ProfileError},

@@ -6,7 +6,7 @@ use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use crate::util::{backoff::Backoff, poller::Poller};
-use crate::{model::update::Update, room::RoomContext, store::StoreError};
+use crate::{model::error::Code, model::update::Update, room::RoomContext, store::StoreError};
 
 /// Notices when another program replaces, moves or deletes the history's files, even if nothing is being written. The
 /// store then saves the history, and the user gets a warning. Never returns.
@@ -22,7 +22,7 @@ pub(crate) async fn watch_for_replacement(shared: &RoomContext, poller: &Poller)
             && let Some(error) = &displaced
         {
             let message = format!("{error}. Until then no new messages are accepted; stored ones can be read");
-            shared.events.emit(Update::Warning { code: "history-replaced".into(), message });
+            shared.events.emit(Update::Warning { code: Code::HistoryReplaced, message });
         }
         reported = displaced;
     }
@@ -71,5 +71,5 @@ fn warn_of_failure(shared: &RoomContext, error: &StoreError) {
         return;
     }
     let message = format!("{error}. Until then no new messages are accepted; stored ones can be read");
-    shared.events.emit(Update::Warning { code: "disk".into(), message });
+    shared.events.emit(Update::Warning { code: Code::Disk, message });
 }

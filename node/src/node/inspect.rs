@@ -6,14 +6,14 @@
 //! # async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! use std::time::Duration;
 //!
-//! use distchat_node::{Config, Node, inspect};
+//! use distchat_node::{Node, inspect};
 //!
 //! # let directory = tempfile::tempdir()?;
-//! let config = Config { data_dir: Some(directory.path().into()), offline: true, ..Config::default() };
+//! let config = Node::builder().data_dir(directory.path()).offline(true);
 //! let file = config.directory()?.ok_or("on disk")?.join("history.sqlite3");
 //! assert_eq!(inspect::history(&file, Duration::from_secs(5)), inspect::History::Absent);
 //!
-//! let node = Node::start(config).await?;
+//! let node = config.start().await?;
 //! assert_eq!(inspect::history(&file, Duration::from_secs(5)), inspect::History::Sound);
 //! # node.shutdown().await;
 //! # Ok(())
@@ -29,10 +29,7 @@ use std::{
 use distchat_crdt::{AuthorId, RoomName};
 use libp2p::{Multiaddr, PeerId};
 
-use super::{
-    account_file::peek,
-    config::{Config, default_run_dir},
-};
+use super::{Builder, account_file::peek, builder::default_run_dir};
 use crate::{
     account::{plan, teams},
     model::devices::{Device, DeviceKind},
@@ -142,7 +139,7 @@ pub fn has_relays(profile: &Path) -> bool {
 ///
 /// # Errors
 /// If the directory where they find each other cannot be used. The text says where it is, why, and what to do.
-pub fn neighbours(config: &Config) -> Result<Vec<(PeerId, Vec<Multiaddr>)>, String> {
+pub fn neighbours(config: &Builder) -> Result<Vec<(PeerId, Vec<Multiaddr>)>, String> {
     if !config.same_machine {
         return Ok(Vec::new());
     }

@@ -8,7 +8,6 @@ mod account_file;
 mod arrivals;
 mod author_key;
 mod builder;
-pub(crate) mod config;
 mod devices;
 mod disk;
 pub(crate) mod error;
@@ -47,9 +46,7 @@ use self::{
     account::AccountDriver,
     account_file::AccountFile,
     arrivals::ArrivalReader,
-    config::Config,
     devices::Devices,
-    error::StartError,
     homes::HomeNetworks,
     observer::Observer,
     opening::{Closing, Opener, Periods, Turns},
@@ -149,39 +146,6 @@ impl std::fmt::Debug for Node {
 }
 
 impl Node {
-    /// Starts a node: opens its profile and history, and joins the network. It opens the private rooms that the user
-    /// has joined, but no public room.
-    ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// use distchat_node::{Config, Node, Page, Post};
-    ///
-    /// # let directory = tempfile::tempdir()?;
-    /// let config = Config { data_dir: Some(directory.path().into()), offline: true, ..Config::default() };
-    /// let node = Node::start(config.clone()).await?;
-    /// node.open_room(&"general".parse()?).await?.post(&Post::text("remember me")).await?;
-    /// node.shutdown().await;
-    ///
-    /// let node = Node::start(config).await?;
-    /// let room = node.open_room(&"general".parse()?).await?;
-    /// assert_eq!(room.lines(Page::Newest(10)).await?[0].text(), "remember me");
-    /// # node.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
-    ///
-    /// # Errors
-    /// If the profile is in use, its name or the nick is invalid, the key or the history cannot be used, or an address
-    /// cannot be listened on.
-    ///
-    /// # Panics
-    /// If called outside of a tokio runtime, or in one without I/O and time. The node's tasks run in that runtime,
-    /// which must live as long as the node.
-    pub async fn start(config: Config) -> Result<Self, StartError> {
-        Builder::from(config).start().await
-    }
-
     /// Returns a builder with the default settings.
     pub fn builder() -> Builder {
         Builder::default()
@@ -342,18 +306,11 @@ impl Node {
     /// ```
     /// # #[tokio::main]
     /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// use distchat_node::{Change, Config, Node, Post, Update};
+    /// use distchat_node::{Change, Node, Post, Update};
     ///
-    /// # let config = |profile: &str| Config {
-    /// #     profile: profile.into(),
-    /// #     memory: true,
-    /// #     mdns: false,
-    /// #     same_machine: false,
-    /// #     listen: vec!["/ip4/127.0.0.1/tcp/0".parse().unwrap()],
-    /// #     ..Config::default()
-    /// # };
-    /// let alice = Node::start(config("alice")).await?;
-    /// let bob = Node::start(config("bob")).await?;
+    /// # let config = |profile: &str| Node::builder().profile(profile).memory(true).mdns(false).same_machine(false).listen(["/ip4/127.0.0.1/tcp/0".parse().unwrap()]);
+    /// let alice = config("alice").start().await?;
+    /// let bob = config("bob").start().await?;
     /// let mut events = bob.subscribe();
     /// bob.open_room(&"general".parse()?).await?;
     /// let room = alice.open_room(&"general".parse()?).await?;

@@ -17,7 +17,7 @@ use thiserror::Error;
 
 use super::author_key::AuthorKey;
 use super::{
-    config::Config,
+    Builder,
     error::{StartError, StartErrorKind},
 };
 use crate::util::{
@@ -201,15 +201,15 @@ impl Profile {
     }
 }
 
-impl Config {
+impl Builder {
     /// Returns the profile's directory if it exists and nobody but its user and root can have put anything into it.
     ///
     /// Programs that look for something there without starting a node, such as the socket of a running one, must use
-    /// this instead of [`Config::directory`]. Otherwise another user could lead them to a different profile.
-    /// [`crate::Node::start`] corrects a directory that is not safe, or says what is wrong with it.
+    /// this instead of [`Builder::directory`]. Otherwise another user could lead them to a different profile.
+    /// [`crate::Builder::start`] corrects a directory that is not safe, or says what is wrong with it.
     ///
     /// # Errors
-    /// As for [`Config::directory`].
+    /// As for [`Builder::directory`].
     pub async fn private_directory(&self) -> Result<Option<PathBuf>, StartError> {
         let Some(dir) = self.directory()? else { return Ok(None) };
         let checked = tokio::task::spawn_blocking(move || private::is_tamper_proof(&dir).then_some(dir)).await;

@@ -147,10 +147,10 @@ impl Node {
     /// ```
     /// # #[tokio::main]
     /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// use distchat_node::{Config, Node, Post, Verified};
+    /// use distchat_node::{Node, Post, Verified};
     ///
-    /// # let config = Config { memory: true, offline: true, ..Config::default() };
-    /// let node = Node::start(config).await?;
+    /// # let config = Node::builder().memory(true).offline(true);
+    /// let node = config.start().await?;
     /// node.open_room(&"general".parse()?).await?.post(&Post::text("hello")).await?;
     ///
     /// let mut verification = node.verify().await?;

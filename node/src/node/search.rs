@@ -31,10 +31,10 @@ impl Node {
     /// ```
     /// # #[tokio::main]
     /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// use distchat_node::{Config, Node, Post};
+    /// use distchat_node::{Node, Post};
     ///
-    /// # let config = Config { memory: true, mdns: false, same_machine: false, ..Config::default() };
-    /// let node = Node::start(config).await?;
+    /// # let config = Node::builder().memory(true).mdns(false).same_machine(false);
+    /// let node = config.start().await?;
     /// node.open_room(&"general".parse()?).await?.post(&Post::text("Meet me at the café")).await?;
     ///
     /// let found = node.search("cafe MEE", 50).await?;

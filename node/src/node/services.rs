@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tokio::task::JoinHandle;
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
-use crate::{model::update::EventHub, util::restart};
+use crate::{model::error::Code, model::update::EventHub, util::restart};
 
 /// Starts tasks that end at the shutdown. Clones share the tasks.
 #[derive(Clone)]
@@ -36,7 +36,7 @@ impl Services {
             let has_finished = restart::supervise(name, || task(part.clone())).await;
             if !has_finished {
                 let message = format!("the {name} keeps crashing: restart distchat; nothing is lost");
-                events.warn("conversations-stopped", message);
+                events.warn(Code::ConversationsStopped, message);
             }
         });
     }

@@ -21,7 +21,7 @@ use super::{
     account::AccountDriver,
     account_file::AccountFile,
     arrivals::ArrivalReader,
-    config::{DEFAULT_PROFILE, default_run_dir},
+    builder::{DEFAULT_PROFILE, default_run_dir},
     devices::Devices,
     disk,
     error::{StartError, StartErrorKind},
@@ -43,6 +43,7 @@ use super::{
 use crate::{
     account::{homes::PublicRooms, plan, rooms::RoomEntry},
     files::{self, Catalog},
+    model::error::Code,
     model::{
         home::HomeGuard,
         limits::MAX_NICK,
@@ -105,24 +106,16 @@ pub(super) fn start(builder: Builder) -> BoxFuture<'static, Result<Node, StartEr
 }
 
 async fn assemble(builder: Builder) -> Result<Node, StartError> {
-    let Builder {
-        config,
-        defer_rooms,
-        defer_joins,
-        conversations,
-        backlog,
-        no_envelopes,
-        home_guard,
-        files: file_settings,
-    } = builder;
-    if let Some(nick) = &config.nick {
+    let Builder { defer_rooms, defer_joins, conversations, backlog, home_guard, .. } = builder;
+    let file_settings = files::FileSettings { quota: builder.file_quota, fetch_up_to: builder.fetch_files_up_to };
+    if let Some(nick) = &builder.nick {
         check_nick(nick)?;
     }
 
     // Open the profile.
-    let memory = config.memory;
-    let name = config.profile.clone();
-    let data_dir = config.data_dir.clone();
+    let memory = builder.memory;
+    let name = builder.profile.clone();
+    let data_dir = builder.data_dir.clone();
     let opened =
         tokio::task::spawn_blocking(move || open(memory, &name, data_dir, file_settings.quota, conversations)).await;
     let OpenedProfile {
@@ -137,12 +130,12 @@ async fn assemble(builder: Builder) -> Result<Node, StartError> {
         catalog,
         mut warnings,
     } = opened.map_err(|_| StartErrorKind::Thread)??;
-    let default_nick = account.read().devices.default_nick(nick_of_profile(&config.profile));
+    let default_nick = account.read().devices.default_nick(nick_of_profile(&builder.profile));
     if let Some(migration) = state_migration {
         let warning = migration.apply(&state, &store, account.me(), default_nick.as_deref()).await;
         warnings.extend(warning);
     }
-    fill_in_state(&state, config.nick, &account);
+    fill_in_state(&state, builder.nick, &account);
 
     // Start the network.
     let (file_requests, file_request_receiver) = mpsc::channel(QUEUE_CAPACITY);
@@ -158,14 +151,14 @@ async fn assemble(builder: Builder) -> Result<Node, StartError> {
     let retirements = account.retirements().clone();
     retirements.take_in(&store.retirements(None).await.unwrap_or_default(), &*verifier);
 
-    let run_dir = if config.same_machine { Some(config.run_dir.unwrap_or_else(default_run_dir)) } else { None };
+    let run_dir = if builder.same_machine { Some(builder.run_dir.unwrap_or_else(default_run_dir)) } else { None };
     let poller = Poller::default();
     let net_config = NetConfig {
-        listen: config.listen,
-        ports: preferred_ports(&config.profile, &book),
+        listen: builder.listen,
+        ports: preferred_ports(&builder.profile, &book),
         book: book.clone(),
-        connect: config.connect,
-        mdns: config.mdns,
+        connect: builder.connect,
+        mdns: builder.mdns,
         hall_rules: hall_rules_of_test().unwrap_or_default(),
         interests: Interests::of(account.me()),
         run_dir,
@@ -181,7 +174,7 @@ async fn assemble(builder: Builder) -> Result<Node, StartError> {
     };
     let (net_events, net_event_receiver) = mpsc::channel(QUEUE_CAPACITY);
     let stop_network = CancellationToken::new();
-    let started = if config.offline {
+    let started = if builder.offline {
         Ok(net::offline(book.clone(), stop_network.clone()))
     } else {
         net::start(net_config, net_events, stop_network.clone()).await
@@ -208,7 +201,7 @@ async fn assemble(builder: Builder) -> Result<Node, StartError> {
         proven: Mutex::new(SortedMap::new()),
         state,
         default_nick,
-        room_limit: config.room_limit,
+        room_limit: builder.room_limit,
         pins: Arc::default(),
         own_peers: Arc::default(),
         retirements,
@@ -266,8 +259,7 @@ async fn assemble(builder: Builder) -> Result<Node, StartError> {
     let opener = Arc::new(Opener::new(&wiring, launcher, periods.clone()));
     let homes = Arc::new(HomeNetworks::new(&wiring));
     let driver = Arc::new(AccountDriver::new(&wiring, &opener, &periods));
-    let sends_envelopes = !no_envelopes;
-    let private = Private::new(&wiring, &driver, sends_envelopes);
+    let private = Private::new(&wiring, &driver, builder.envelopes);
     let team_driver = Arc::new(TeamDriver::new(&wiring, greeting_receiver, &driver.upkeep, &private.relays));
     let teams = Teams::new(&wiring, &team_driver, &driver, &private.relays, &periods);
     let devices = Devices::new(&wiring, device_request_receiver, &driver, &private, &team_driver);
@@ -411,16 +403,16 @@ async fn save(
     stop: CancellationToken,
 ) {
     let events = &shared.events;
-    let warn = |code: &'static str, content: &'static str| {
+    let warn = |code: Code, content: &'static str| {
         move |why| {
             let message = format!("{content} cannot be remembered in {why}");
-            events.emit(Update::Warning { code: code.into(), message });
+            events.emit(Update::Warning { code, message });
         }
     };
     tokio::join!(
-        addresses.saved.save(&stop, warn("addresses-unsaved", "addresses")),
-        public_rooms.save(&stop, warn("homes-unsaved", "trusted networks")),
-        shared.state.save(&stop, warn("state-unsaved", "name, joined rooms, reading positions and mutes")),
+        addresses.saved.save(&stop, warn(Code::AddressesUnsaved, "addresses")),
+        public_rooms.save(&stop, warn(Code::HomesUnsaved, "trusted networks")),
+        shared.state.save(&stop, warn(Code::StateUnsaved, "name, joined rooms, reading positions and mutes")),
     );
 }
 
@@ -467,7 +459,7 @@ async fn watch_network(
                 shared.events.emit(Update::Peer { peer_id: peer, author, connected: false, address });
             }
             NetEvent::Reached { address } => shared.events.emit(Update::Reached { address }),
-            NetEvent::Warning { code, message } => shared.events.emit(Update::Warning { code: code.into(), message }),
+            NetEvent::Warning { code, message } => shared.events.emit(Update::Warning { code, message }),
         }
     }
 }
@@ -478,7 +470,7 @@ fn warn_network_stopped(events: &EventHub, ended: Result<(), JoinError>) {
         Err(error) => error.to_string(),
     };
     let message = format!("the network has stopped ({why}): messages stay on this computer until you restart distchat");
-    events.emit(Update::Warning { code: "network-stopped".into(), message });
+    events.emit(Update::Warning { code: Code::NetworkStopped, message });
 }
 
 /// Watches the disk. Whenever it works again, lets the sleeping rooms go on; those that are awake see it themselves.

@@ -10,16 +10,11 @@ const DAMAGES: [(&str, &str); 3] =
     [("its first bytes", "was damaged"), ("its last change", "written completely"), ("all", "was missing or empty")];
 
 /// A profile whose process was killed, and whose history was damaged after that.
-async fn damaged(what: &str) -> (tempfile::TempDir, Config) {
+async fn damaged(what: &str) -> (tempfile::TempDir, Builder) {
     let running = tempfile::tempdir().unwrap();
     let killed = tempfile::tempdir().unwrap();
-    let config = |dir: &tempfile::TempDir| Config {
-        memory: false,
-        data_dir: Some(dir.path().to_owned()),
-        offline: true,
-        ..config("alice")
-    };
-    let node = Node::start(config(&running)).await.unwrap();
+    let config = |dir: &tempfile::TempDir| config("alice").memory(false).data_dir(dir.path()).offline(true);
+    let node = config(&running).start().await.unwrap();
     let room = node.open_room(&"general".parse().unwrap()).await.unwrap();
     for number in 0..3 {
         room.post(&Post::text(format!("line {number}"))).await.unwrap();
@@ -57,19 +52,19 @@ async fn history_warnings_survive_a_failed_start() {
         let (_dir, config) = damaged(what).await;
         let occupied = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = format!("/ip4/127.0.0.1/tcp/{}", occupied.local_addr().unwrap().port());
-        let failing = Config { offline: false, listen: vec![address.parse().unwrap()], ..config.clone() };
+        let failing = config.clone().offline(false).listen([address.parse().unwrap()]);
         for _ in 0..2 {
-            let error = Node::start(failing.clone()).await.unwrap_err();
+            let error = failing.clone().start().await.unwrap_err();
             assert!(error.to_string().contains("listen"), "{error}");
         }
         // A run that never asks for the warnings does not use them up either.
-        Node::start(config.clone()).await.unwrap().shutdown().await;
-        let node = Node::start(config.clone()).await.unwrap();
+        config.clone().start().await.unwrap().shutdown().await;
+        let node = config.clone().start().await.unwrap();
         let warnings = node.warnings().to_vec();
         assert!(warnings.len() == 1 && warnings[0].contains(words), "{what}: {warnings:?}");
         node.shutdown().await;
         // Once given, a warning is not repeated.
-        let node = Node::start(config).await.unwrap();
+        let node = config.start().await.unwrap();
         assert_eq!(node.warnings(), [""; 0], "{what}");
         node.shutdown().await;
     }

@@ -20,6 +20,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::model::update::Update;
 use crate::{
+    model::error::Code,
     model::event::RoomState,
     room::{self, RoomContext, RoomFailure, Slot},
     store::StoreError,
@@ -85,7 +86,7 @@ impl Supervisor {
         }
         if crash.cause == CrashCause::DamagedHistory {
             let message = format!("room `{}` cannot be used for now: {}", slot.name, crash.description);
-            self.shared.events.emit(Update::Warning { code: "history-damaged".into(), message });
+            self.shared.events.emit(Update::Warning { code: Code::HistoryDamaged, message });
             return Decision::GiveUp;
         }
         slot.count_crash(Instant::now())

@@ -14,19 +14,17 @@ use crate::model::error::Code;
 use crate::util::restart::MAX_RESTARTS;
 use crate::{Page, Post, SearchError, Update};
 
-pub(super) fn config(name: &str) -> Config {
-    Config {
-        profile: name.into(),
-        memory: true,
-        mdns: false,
-        same_machine: false,
-        listen: vec!["/ip4/127.0.0.1/tcp/0".parse().unwrap()],
-        ..Config::default()
-    }
+pub(super) fn config(name: &str) -> Builder {
+    Node::builder()
+        .profile(name)
+        .memory(true)
+        .mdns(false)
+        .same_machine(false)
+        .listen(["/ip4/127.0.0.1/tcp/0".parse().unwrap()])
 }
 
 async fn start(name: &str) -> (Node, Room) {
-    let node = Node::start(config(name)).await.unwrap();
+    let node = config(name).start().await.unwrap();
     let room = node.open_room(&"general".parse().unwrap()).await.unwrap();
     (node, room)
 }
@@ -141,8 +139,8 @@ async fn concurrent_posts_keep_their_order() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn cancelled_shutdown_still_completes() {
     let disk = tempfile::tempdir().unwrap();
-    let config = Config { memory: false, data_dir: Some(disk.path().to_owned()), ..config("alice") };
-    let node = Node::start(config.clone()).await.unwrap();
+    let config = config("alice").memory(false).data_dir(disk.path());
+    let node = config.clone().start().await.unwrap();
     let store = node.inner.shared.store.clone();
     let (release, held) = sync_channel(0);
     store.hold(held).await;
@@ -150,7 +148,7 @@ async fn cancelled_shutdown_still_completes() {
     drop(release);
     node.shutdown().await;
     // The profile is free.
-    let next = Node::start(config).await.unwrap();
+    let next = config.start().await.unwrap();
     next.shutdown().await;
 }
 
@@ -221,12 +219,12 @@ async fn unpolled_room_future_blocks_nobody() {
 async fn rooms_are_opened_though_the_network_has_given_up() {
     let (node, room) = start("alice").await;
     let mut events = node.subscribe();
-    let mut warning = String::new();
-    while warning != "network-stopped" {
+    let mut warning = None;
+    while warning != Some(Code::NetworkStopped) {
         node.inner.shared.network.crash().await;
         warning = loop {
             if let Update::Warning { code, .. } = events.next().await.unwrap() {
-                break code.into_owned();
+                break Some(code);
             }
         };
     }
@@ -255,7 +253,7 @@ async fn leave_cancelled_before_its_turn_keeps_the_room() {
 /// Single-threaded, so that the network answers only while this test awaits.
 #[tokio::test]
 async fn cancelled_open_leaves_no_orphan_room() {
-    let node = Node::start(config("alice")).await.unwrap();
+    let node = config("alice").start().await.unwrap();
     let store = node.inner.shared.store.clone();
     let name = "general".parse().unwrap();
     let mut opening = Box::pin(node.open_room(&name));
@@ -276,8 +274,8 @@ async fn cancelled_open_leaves_no_orphan_room() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_newest_messages_are_read_while_the_history_is_loaded() {
     let disk = tempfile::tempdir().unwrap();
-    let config = Config { memory: false, data_dir: Some(disk.path().to_owned()), ..config("alice") };
-    let node = Node::start(config).await.unwrap();
+    let config = config("alice").memory(false).data_dir(disk.path());
+    let node = config.start().await.unwrap();
     let name = "general".parse().unwrap();
     let room = node.open_room(&name).await.unwrap();
     let saying = (0..300).map(|n| {
@@ -314,8 +312,8 @@ async fn the_newest_messages_are_read_while_the_history_is_loaded() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn rooms_that_are_not_open_are_searched_too() {
     let temp = tempfile::tempdir().unwrap();
-    let config = || Config { memory: false, data_dir: Some(temp.path().to_owned()), ..config("alice") };
-    let node = Node::start(config()).await.unwrap();
+    let config = || config("alice").memory(false).data_dir(temp.path());
+    let node = config().start().await.unwrap();
     let names: [RoomName; 2] = ["general", "rust"].map(|name| name.parse().unwrap());
     let mut said = Vec::new();
     for name in &names {
@@ -328,7 +326,7 @@ async fn rooms_that_are_not_open_are_searched_too() {
     assert_eq!(node.search("hello", 9).await, Err(SearchError::Closed));
     assert_eq!(node.search(" ", 9).await, Err(SearchError::Empty));
 
-    let node = Node::start(config()).await.unwrap();
+    let node = config().start().await.unwrap();
     let found = node.search("HELLO aga", 9).await.unwrap();
     assert_eq!(found.indexing, None);
     let expect: Vec<_> = names
@@ -353,8 +351,8 @@ async fn rooms_that_are_not_open_are_searched_too() {
 async fn a_message_that_crashes_its_room_each_time_is_set_aside_and_the_room_lives() {
     for as_name in [false, true] {
         let disk = tempfile::tempdir().unwrap();
-        let config = || Config { memory: false, data_dir: Some(disk.path().to_owned()), ..config("alice") };
-        let node = Node::start(config()).await.unwrap();
+        let config = || config("alice").memory(false).data_dir(disk.path());
+        let node = config().start().await.unwrap();
         let room = node.open_room(&"general".parse().unwrap()).await.unwrap();
         let other = node.open_room(&"other".parse().unwrap()).await.unwrap();
         room.post(&Post::text("before")).await.unwrap();
@@ -383,7 +381,7 @@ async fn a_message_that_crashes_its_room_each_time_is_set_aside_and_the_room_liv
                     restarts += 1;
                 }
                 Update::Warning { code, message } => {
-                    assert_eq!(code, "message-withheld");
+                    assert_eq!(code, Code::MessageWithheld);
                     break message;
                 }
                 _ => {}
@@ -410,7 +408,7 @@ async fn a_message_that_crashes_its_room_each_time_is_set_aside_and_the_room_liv
         }
         assert_eq!(other.info().state, RoomState::Open, "the other room has not noticed");
         node.shutdown().await;
-        let node = Node::start(config()).await.unwrap();
+        let node = config().start().await.unwrap();
         let room = node.open_room(&"general".parse().unwrap()).await.unwrap();
         assert_eq!(room.fingerprint().await.unwrap(), held);
         assert_eq!(texts(&room).await.len(), expect.len() + 1);
@@ -423,9 +421,9 @@ async fn a_message_that_crashes_its_room_each_time_is_set_aside_and_the_room_liv
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_message_of_another_node_that_crashes_its_room_is_set_aside_and_nobody_else_notices() {
     let disk = tempfile::tempdir().unwrap();
-    let config_of_alice = || Config { memory: false, data_dir: Some(disk.path().to_owned()), ..config("alice") };
-    let alice = Node::start(config_of_alice()).await.unwrap();
-    let bob = Node::start(config("bob")).await.unwrap();
+    let config_of_alice = || config("alice").memory(false).data_dir(disk.path());
+    let alice = config_of_alice().start().await.unwrap();
+    let bob = config("bob").start().await.unwrap();
     let mut bobs_events = bob.subscribe();
     bob.connect(alice.listeners().remove(0)).await.unwrap();
     let [general, other] = ["general", "other"].map(|name| name.parse::<crate::RoomName>().unwrap());
@@ -436,9 +434,8 @@ async fn a_message_of_another_node_that_crashes_its_room_is_set_aside_and_nobody
     let mut events = alice.subscribe();
     let said = at_bob.post(&Post::text(crate::room::CRASHES_OTHERS)).await.unwrap();
     let named = loop {
-        match events.next().await.unwrap() {
-            Update::Warning { code, message } if code == "message-withheld" => break message,
-            _ => {}
+        if let Update::Warning { code: Code::MessageWithheld, message } = events.next().await.unwrap() {
+            break message;
         }
     };
     assert!(
@@ -472,7 +469,7 @@ async fn a_message_of_another_node_that_crashes_its_room_is_set_aside_and_nobody
     }
 
     alice.shutdown().await;
-    let alice = Node::start(config_of_alice()).await.unwrap();
+    let alice = config_of_alice().start().await.unwrap();
     let at_alice = alice.open_room(&general).await.unwrap();
     assert_eq!(at_alice.fingerprint().await.unwrap(), held);
     assert_eq!(texts(&at_alice).await.len(), 3);
@@ -483,9 +480,9 @@ async fn a_message_of_another_node_that_crashes_its_room_is_set_aside_and_nobody
 /// The message arrives in one commit with others, and another commit follows before the room crashes.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn messages_committed_with_a_crashing_one_are_reported_once() {
-    let offline = |name| Config { offline: true, ..config(name) };
-    let alice = Node::start(offline("alice")).await.unwrap();
-    let bob = Node::start(offline("bob")).await.unwrap();
+    let offline = |name| config(name).offline(true);
+    let alice = offline("alice").start().await.unwrap();
+    let bob = offline("bob").start().await.unwrap();
     let name = "general".parse().unwrap();
     let room = alice.open_room(&name).await.unwrap();
     let at_bob = bob.open_room(&name).await.unwrap();
@@ -540,8 +537,8 @@ async fn messages_committed_with_a_crashing_one_are_reported_once() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn damage_found_at_runtime_is_reported_and_repaired_at_next_start() {
     let disk = tempfile::tempdir().unwrap();
-    let config = || Config { memory: false, data_dir: Some(disk.path().to_owned()), ..config("alice") };
-    let node = Node::start(config()).await.unwrap();
+    let config = || config("alice").memory(false).data_dir(disk.path());
+    let node = config().start().await.unwrap();
     let room = node.open_room(&"general".parse().unwrap()).await.unwrap();
     let other = node.open_room(&"other".parse().unwrap()).await.unwrap();
     for text in ["one", "two", "three"] {
@@ -563,13 +560,13 @@ async fn damage_found_at_runtime_is_reported_and_repaired_at_next_start() {
     assert_eq!(states, [RoomState::Restarted, RoomState::Failed], "nothing is tried that cannot help");
     let (code, message) = told.unwrap();
     assert!(
-        code == "history-damaged" && message.contains("general") && message.contains("the next start"),
+        code == Code::HistoryDamaged && message.contains("general") && message.contains("the next start"),
         "{message}"
     );
     other.post(&Post::text("still here")).await.unwrap();
     node.shutdown().await;
 
-    let node = Node::start(config()).await.unwrap();
+    let node = config().start().await.unwrap();
     assert!(node.warnings()[0].contains("was damaged"), "{:?}", node.warnings());
     let room = node.open_room(&"general".parse().unwrap()).await.unwrap();
     room.post(&Post::text("four")).await.unwrap();
@@ -614,12 +611,12 @@ async fn a_room_whose_disk_is_full_pauses_and_goes_on() {
 #[tokio::test]
 async fn dropped_node_keeps_its_profile_locked() {
     let directory = tempfile::tempdir().unwrap();
-    let config = Config { memory: false, offline: true, data_dir: Some(directory.path().into()), ..config("alice") };
-    let node = Node::start(config.clone()).await.unwrap();
+    let config = config("alice").memory(false).offline(true).data_dir(directory.path());
+    let node = config.clone().start().await.unwrap();
     let running = Arc::downgrade(&node.inner);
     drop(node);
 
-    let in_use = Node::start(config).await.unwrap_err();
+    let in_use = config.start().await.unwrap_err();
     assert_eq!(in_use.code(), Code::InUse, "{in_use}");
     let node = Node { inner: running.upgrade().unwrap() };
     node.shutdown().await;

@@ -65,8 +65,8 @@ async fn wait_for(swarm: &mut Swarm<Plain>, is_wanted: impl Fn(&SwarmEvent<Plain
 
 async fn member(relay: RelayAddress) -> Node {
     let listen = vec!["/ip4/127.0.0.1/tcp/0".parse().unwrap()];
-    let config = crate::Config { memory: true, mdns: false, same_machine: false, listen, ..Default::default() };
-    let node = Node::start(config).await.unwrap();
+    let config = Node::builder().memory(true).mdns(false).same_machine(false).listen(listen);
+    let node = config.start().await.unwrap();
     node.open_room(&"general".parse().unwrap()).await.unwrap();
     node.create_via(&"team".parse().unwrap(), None, relay).await.unwrap();
     node

@@ -75,10 +75,10 @@ impl Room {
     /// ```
     /// # #[tokio::main]
     /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// use distchat_node::{Config, MAX_CARRY_PAGE, Node, Post, bundle::Writer};
+    /// use distchat_node::{MAX_CARRY_PAGE, Node, Post, bundle::Writer};
     ///
-    /// # let config = Config { memory: true, offline: true, ..Config::default() };
-    /// let node = Node::start(config).await?;
+    /// # let config = Node::builder().memory(true).offline(true);
+    /// let node = config.start().await?;
     /// let room = node.open_room(&"general".parse()?).await?;
     /// room.post(&Post::text("carry me")).await?;
     ///
@@ -184,11 +184,11 @@ impl Room {
     /// ```
     /// # #[tokio::main]
     /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// use distchat_node::{Config, Imported, Node, bundle::{Part, Reader}};
+    /// use distchat_node::{Imported, Node, bundle::{Part, Reader}};
     ///
-    /// # let config = Config { memory: true, offline: true, ..Config::default() };
+    /// # let config = Node::builder().memory(true).offline(true);
     /// # let file: &[u8] = b"";
-    /// let node = Node::start(config).await?;
+    /// let node = config.start().await?;
     /// let mut imported = Imported::default();
     /// let mut reader = Reader::new(file);
     /// while let Some(part) = reader.next_part()? {

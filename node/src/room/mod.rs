@@ -218,17 +218,10 @@ impl Room {
     /// ```
     /// # #[tokio::main]
     /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// use distchat_node::{Config, Node, Post};
+    /// use distchat_node::{Node, Post};
     ///
-    /// # let config = |profile: &str| Config {
-    /// #     profile: profile.into(),
-    /// #     memory: true,
-    /// #     mdns: false,
-    /// #     same_machine: false,
-    /// #     listen: vec!["/ip4/127.0.0.1/tcp/0".parse().unwrap()],
-    /// #     ..Config::default()
-    /// # };
-    /// let [alice, bob] = [Node::start(config("alice")).await?, Node::start(config("bob")).await?];
+    /// # let config = |profile: &str| Node::builder().profile(profile).memory(true).mdns(false).same_machine(false).listen(["/ip4/127.0.0.1/tcp/0".parse().unwrap()]);
+    /// let [alice, bob] = [config("alice").start().await?, config("bob").start().await?];
     /// let room = alice.open_room(&"general".parse()?).await?;
     /// bob.open_room(room.name()).await?;
     /// alice.connect(bob.listeners().remove(0)).await?;
@@ -277,10 +270,10 @@ impl Room {
     /// ```
     /// # #[tokio::main]
     /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// # use distchat_node::{Config, Node, Post};
+    /// # use distchat_node::{Node, Post};
     /// use distchat_node::RoomError;
     ///
-    /// # let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await?;
+    /// # let node = Node::builder().memory(true).offline(true).start().await?;
     /// # let room = node.open_room(&"general".parse()?).await?;
     /// while room.post(&Post::text("hello")).await.is_ok() {
     ///     room.crash().await?; // more than five times in a minute

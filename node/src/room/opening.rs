@@ -16,6 +16,7 @@ use super::{
     task::RoomTask,
 };
 use crate::{
+    model::error::Code,
     model::update::Update,
     store::{LoadedRoom, Mended, StoreError},
 };
@@ -93,7 +94,7 @@ async fn read_view(slot: &Slot, own: AuthorId) -> Result<View, StoreError> {
 /// Warns users if damaged data was repaired while the room was loaded.
 fn warn_of_repair(room: &RoomName, mended: Option<&Mended>, shared: &RoomContext) {
     if let Some(mended) = mended {
-        shared.events.emit(Update::Warning { code: "history-mended".into(), message: mended_warning(room, mended) });
+        shared.events.emit(Update::Warning { code: Code::HistoryMended, message: mended_warning(room, mended) });
     }
 }
 

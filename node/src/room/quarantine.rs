@@ -13,6 +13,7 @@ use distchat_crdt::{AuthorId, Key, Message, RoomName, Timestamp, sync::MAX_PAGE}
 use super::lines::feed;
 use super::{lines::view::View, shared::RoomContext, slot::Slot};
 use crate::{
+    model::error::Code,
     model::update::Update,
     store::{StoreError, StoredMessage},
 };
@@ -38,7 +39,7 @@ pub(super) async fn withhold_crashing(slot: &Slot, shared: &RoomContext) -> Resu
                 key.id, slot.name
             );
             tracing::error!(%message);
-            shared.events.emit(Update::Warning { code: "message-withheld".into(), message });
+            shared.events.emit(Update::Warning { code: Code::MessageWithheld, message });
         }
         match next {
             Some(next) => before = Some(next),

@@ -11,6 +11,7 @@ use distchat_crdt::{AuthorId, Key, Message, Timestamp, Verifier, device::Retired
 
 use super::{RoomContext, Slot};
 use crate::{
+    model::error::Code,
     model::{devices::Retirement, update::Update},
     store::{RoomNo, Store, StoreError},
 };
@@ -168,5 +169,5 @@ fn warn(slot: &Slot, shared: &RoomContext, Retirement { author, offered, .. }: &
     } else {
         return;
     };
-    shared.events.emit(Update::Warning { code: "key-retired".into(), message });
+    shared.events.emit(Update::Warning { code: Code::KeyRetired, message });
 }

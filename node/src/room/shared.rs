@@ -17,6 +17,7 @@ use super::{
 };
 use crate::{
     account::{Account, plan::AccessPlan},
+    model::error::Code,
     model::{error::RoomError, state::StoredState, update::EventHub, update::Update},
     net::{Network, Pins},
     store::{PeriodStores, Store},
@@ -111,7 +112,7 @@ impl RoomContext {
             };
             let message =
                 format!("{cause}, they can read what you send now, and you must send it again in the new room");
-            self.events.emit(Update::Warning { code: "devices-away".into(), message });
+            self.events.emit(Update::Warning { code: Code::DevicesAway, message });
         }
     }
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use distchat_node::{
-    Code, Config, ConnectError, Counters, Fault, Key, MAX_BODY, MAX_CARRY_PAGE, Multiaddr, NickError, Node, Page,
+    Builder, Code, ConnectError, Counters, Fault, Key, MAX_BODY, MAX_CARRY_PAGE, Multiaddr, NickError, Node, Page,
     PeerId, Post, Problem, Room, RoomError, RoomId, RoomState, SearchError, Update, Verified, VerifyError, inspect,
     probe::{self, Answer, AskError, Link, Outcome, Prober, Refusal, Request, Unmet, Via},
 };
@@ -11,13 +11,13 @@ use distchat_node::{
 use super::start;
 
 async fn offline() -> (Node, Room) {
-    let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await.unwrap();
+    let node = Node::builder().memory(true).offline(true).start().await.unwrap();
     let room = node.open_room(&"general".parse().unwrap()).await.unwrap();
     (node, room)
 }
 
-fn on_disk(directory: &tempfile::TempDir) -> Config {
-    Config { data_dir: Some(directory.path().into()), offline: true, ..Config::default() }
+fn on_disk(directory: &tempfile::TempDir) -> Builder {
+    Node::builder().data_dir(directory.path()).offline(true)
 }
 
 fn closed_port() -> u16 {
@@ -27,10 +27,10 @@ fn closed_port() -> u16 {
 #[tokio::test]
 async fn start_errors_name_cause_and_exit_code() {
     let directory = tempfile::tempdir().unwrap();
-    let error = Node::start(Config { profile: "../alice".into(), ..on_disk(&directory) }).await.unwrap_err();
+    let error = on_disk(&directory).profile("../alice").start().await.unwrap_err();
     assert!(error.to_string().contains("is not a valid profile name"), "{error}");
-    let node = Node::start(on_disk(&directory)).await.unwrap();
-    assert_eq!(Node::start(on_disk(&directory)).await.unwrap_err().code(), Code::InUse);
+    let node = on_disk(&directory).start().await.unwrap();
+    assert_eq!(on_disk(&directory).start().await.unwrap_err().code(), Code::InUse);
     node.shutdown().await;
 }
 
@@ -39,9 +39,9 @@ async fn profile_directory_is_known_before_and_after_start() {
     let directory = tempfile::tempdir().unwrap();
     let config = on_disk(&directory);
     assert_eq!(config.directory().unwrap(), Some(directory.path().join("default")));
-    assert_eq!(Config { memory: true, ..config.clone() }.directory().unwrap(), None);
+    assert_eq!(config.clone().memory(true).directory().unwrap(), None);
     assert_eq!(config.private_directory().await.unwrap(), None);
-    let node = Node::start(config.clone()).await.unwrap();
+    let node = config.clone().start().await.unwrap();
     assert_eq!(node.directory().map(Into::into), config.directory().unwrap());
     assert_eq!(config.private_directory().await.unwrap(), config.directory().unwrap());
     node.shutdown().await;
@@ -50,7 +50,7 @@ async fn profile_directory_is_known_before_and_after_start() {
 #[test]
 fn inspect_reports_a_foreign_file_and_an_empty_run_directory() {
     let directory = tempfile::tempdir().unwrap();
-    let config = Config { run_dir: Some(directory.path().into()), ..Config::default() };
+    let config = Node::builder().run_dir(directory.path());
     assert_eq!(inspect::neighbours(&config).unwrap(), []);
     let file = directory.path().join("history.sqlite3");
     std::fs::write(&file, "This is not a database.").unwrap();

@@ -15,7 +15,7 @@ use std::{
 };
 
 use distchat_node::{
-    Body, Config, Key, Line, Node, Page, Post, Posted, Receipt, Room, RoomError, Subscription, SyncState, Update,
+    Body, Key, Line, Node, Page, Post, Posted, Receipt, Room, RoomError, Subscription, SyncState, Update,
 };
 
 /// Starts a node in memory that no other node can find.
@@ -25,16 +25,14 @@ async fn start(name: &str) -> Node {
 
 /// Like [`start`], but with a history on disk, if `disk` is given.
 async fn start_at(name: &str, disk: Option<&Path>) -> Node {
-    let config = Config {
-        profile: name.into(),
-        memory: disk.is_none(),
-        data_dir: disk.map(Path::to_owned),
-        mdns: false,
-        same_machine: false,
-        listen: vec!["/ip4/127.0.0.1/tcp/0".parse().unwrap()],
-        ..Config::default()
-    };
-    Node::start(config).await.unwrap()
+    let mut config = Node::builder()
+        .profile(name)
+        .memory(disk.is_none())
+        .mdns(false)
+        .same_machine(false)
+        .listen(["/ip4/127.0.0.1/tcp/0".parse().unwrap()]);
+    config.data_dir = disk.map(Path::to_owned);
+    config.start().await.unwrap()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -3,8 +3,7 @@
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use distchat_node::{
-    Builder, Config, Delivery, FileError, Node, Page, Post, PrivateError, RelayProposal, RelayState, RoomName,
-    RoomRelay, Update,
+    Delivery, FileError, Node, Page, Post, PrivateError, RelayProposal, RelayState, RoomName, RoomRelay, Update,
     relay::{self, Limits, Relay},
 };
 use distchat_tests::PATIENCE;
@@ -26,10 +25,9 @@ async fn mailbox() -> (Relay, TempDir) {
 }
 
 async fn start(name: &str) -> Node {
-    let profile = name.into();
     let listen = vec!["/ip4/127.0.0.1/tcp/0".parse().unwrap()];
-    let config = Config { profile, memory: true, mdns: false, same_machine: false, listen, ..Config::default() };
-    Builder::from(config).conversations(true).start().await.unwrap()
+    let config = Node::builder().profile(name).memory(true).mdns(false).same_machine(false).listen(listen);
+    config.conversations(true).start().await.unwrap()
 }
 
 fn name(name: &str) -> RoomName {

@@ -10,7 +10,7 @@ use std::{
 use distchat_crdt::{Draft, Key, Keypair, Message, Signer, Timestamp, kind};
 use distchat_hostile::Impostor;
 use distchat_node::{
-    Change, Config, Imported, MAX_CARRY_PAGE, Node, Page, Post, Room, RoomId, RoomName, Update,
+    Change, Imported, MAX_CARRY_PAGE, Node, Page, Post, Room, RoomId, RoomName, Update,
     bundle::{MAX_BUNDLE_CONTENT, Part, Reader, Tally, Writer},
 };
 use distchat_tests::helpers::random::Random;
@@ -64,14 +64,9 @@ pub(super) fn bundle_of(messages: &[Message]) -> Vec<u8> {
 }
 
 pub(super) async fn start(name: &str, disk: Option<&Path>) -> (Node, Room) {
-    let config = Config {
-        profile: name.into(),
-        memory: disk.is_none(),
-        data_dir: disk.map(Path::to_owned),
-        offline: true,
-        ..Config::default()
-    };
-    let node = Node::start(config).await.unwrap();
+    let mut config = Node::builder().profile(name).memory(disk.is_none()).offline(true);
+    config.data_dir = disk.map(Path::to_owned);
+    let node = config.start().await.unwrap();
     let room = node.open_room(&general()).await.unwrap();
     (node, room)
 }
@@ -297,10 +292,10 @@ async fn invalid_messages_are_refused_in_any_wrapping() {
 async fn peers_receive_and_confirm_imported_messages() {
     let online = |name: &str| {
         let listen = vec!["/ip4/127.0.0.1/tcp/0".parse().unwrap()];
-        Config { profile: name.into(), memory: true, mdns: false, same_machine: false, listen, ..Config::default() }
+        Node::builder().profile(name).memory(true).mdns(false).same_machine(false).listen(listen)
     };
-    let alice = Node::start(online("alice")).await.unwrap();
-    let bob = Node::start(online("bob")).await.unwrap();
+    let alice = online("alice").start().await.unwrap();
+    let bob = online("bob").start().await.unwrap();
     let at_alice = alice.open_room(&general()).await.unwrap();
     let at_bob = bob.open_room(&general()).await.unwrap();
     let mut events = bob.subscribe();

@@ -10,7 +10,7 @@ use std::{
 };
 
 use distchat_crdt::{AuthorId, Message, Room, RoomName, Zip215};
-use distchat_node::{Config, MAX_CARRY_PAGE, Node, Post};
+use distchat_node::{MAX_CARRY_PAGE, Node, Post};
 use distchat_tests::{
     Machine,
     faults::{
@@ -181,14 +181,8 @@ async fn judge(case: &Case, script: &Script) {
     if profile.is_dir() {
         std::fs::write(profile.join("history.sqlite3-shm"), [0x5a; 32 << 10]).unwrap();
     }
-    let config = Config {
-        profile: "ann".into(),
-        data_dir: Some(data_dir),
-        offline: true,
-        same_machine: false,
-        ..Config::default()
-    };
-    let node = Node::start(config).await.unwrap_or_else(|error| panic!("{}: it does not open: {error}", case.name));
+    let config = Node::builder().profile("ann").data_dir(data_dir).offline(true).same_machine(false);
+    let node = config.start().await.unwrap_or_else(|error| panic!("{}: it does not open: {error}", case.name));
     let damaged = node.warnings().iter().any(|warning| warning.contains("was damaged ("));
     assert_eq!(damaged, script.damaged.is_some(), "{}: damage is told: {:?}", case.name, node.warnings());
     if let Some(damaged) = &script.damaged {

@@ -7,16 +7,15 @@ use std::{
 };
 
 use distchat_crdt::{Key, Message};
-use distchat_node::{Config, Fault, Node, Post, RoomReport, Verified, VerifyError};
+use distchat_node::{Fault, Node, Post, RoomReport, Verified, VerifyError};
 use distchat_tests::{PATIENCE, helpers::random::Random};
 
 use super::export::{bundle_of, import, start, talk};
 
 /// Verifies a history on disk. Returns the faults of the database itself, and a report on each room.
 async fn verify(disk: &Path) -> (Vec<Fault>, Vec<RoomReport>) {
-    let config =
-        Config { profile: "alice".into(), data_dir: Some(disk.to_owned()), offline: true, ..Config::default() };
-    let node = Node::start(config).await.unwrap();
+    let config = Node::builder().profile("alice").data_dir(disk).offline(true);
+    let node = config.start().await.unwrap();
     let mut verification = node.verify().await.unwrap();
     let mut faults = Vec::new();
     let mut reports = Vec::new();
@@ -285,13 +284,8 @@ async fn a_database_with_holes_in_it_is_judged_as_far_as_it_can_be_read() {
             *byte ^= 0x5a;
         }
         std::fs::write(&path, &damaged).unwrap();
-        let config = Config {
-            profile: "alice".into(),
-            data_dir: Some(disk.path().to_owned()),
-            offline: true,
-            ..Config::default()
-        };
-        let node = Node::start(config).await.unwrap();
+        let config = Node::builder().profile("alice").data_dir(disk.path()).offline(true);
+        let node = config.start().await.unwrap();
         // Damage that is noticed at the start is dealt with there.
         let files = std::fs::read_dir(disk.path().join("alice")).unwrap().map(|entry| entry.unwrap().path());
         let moved: Vec<_> =

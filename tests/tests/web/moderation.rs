@@ -101,10 +101,10 @@ fn host_deletes_thousands_of_lines_once() {
     let saved: Value = serde_json::from_slice(&fs::read(launch.profile_dir().join("web.json")).unwrap()).unwrap();
     let id = serde_json::from_value(saved["guests"][0]["id"].clone()).unwrap();
     let author = &saved["guests"][0]["author"];
-    let data_dir = Some(machine.data_dir());
+    let data_dir = machine.data_dir();
     tokio::runtime::Runtime::new().unwrap().block_on(async {
-        let config = distchat_node::Config { profile: "ann".into(), data_dir, offline: true, ..Default::default() };
-        let node = distchat_node::Node::start(config).await.unwrap();
+        let config = distchat_node::Node::builder().profile("ann").data_dir(data_dir).offline(true);
+        let node = config.start().await.unwrap();
         let room = node.open_room(&"general".parse().unwrap()).await.unwrap();
         for number in 0..LINES {
             room.post_as(id, &distchat_node::Post::text(format!("spam {number:01000}")), None).await.unwrap();

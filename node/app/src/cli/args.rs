@@ -424,7 +424,7 @@ mod tests {
         let args = parsed(&[]).unwrap();
         assert_eq!(args.rooms, [RoomName::parse("lobby").unwrap()]);
         assert_eq!((args.name.as_str(), args.linger, args.nick), ("default", Duration::from_secs(3), None));
-        assert_eq!(args.room_limit, distchat_node::Config::default().room_limit);
+        assert_eq!(args.room_limit, distchat_node::Node::builder().room_limit);
         assert!(!args.json && !args.stay && !args.memory && !args.no_mdns);
         assert!(args.connect.is_empty() && args.listen.is_empty() && args.data_dir.is_none());
         assert!(args.verb.is_none() && args.config.is_none() && args.run_dir.is_none());

@@ -30,7 +30,7 @@ use distchat_client::features::private::secret;
 use distchat_client::output::printer::{OutputFormat, Printer};
 use distchat_client::rpc::exit;
 use distchat_client::rpc::{Client, Events, FrontEnd, Notification, Problem};
-use distchat_node::{AUTO_FETCH, Builder, Config, HomeGuard, Update};
+use distchat_node::{AUTO_FETCH, Builder, Code, HomeGuard, Update};
 use tokio::sync::mpsc;
 
 use self::args::Args;
@@ -192,7 +192,7 @@ async fn start(
     };
     let context = service::NodelessContext::new(args, &diagnostics);
     match args.verb.clone() {
-        Some(Verb::Relay(relay)) => return Box::pin(relay.run(&config(args), args.json, signals, &diagnostics)).await,
+        Some(Verb::Relay(relay)) => return Box::pin(relay.run(&builder(args), args.json, signals, &diagnostics)).await,
         Some(verb @ (Verb::Open(_) | Verb::Service(_))) => {
             return tokio::select! {
                 result = Box::pin(context.run(printer()?)) => result,
@@ -201,11 +201,11 @@ async fn start(
         }
         Some(Verb::Backup(backup)) => {
             let command = async |job, reports: &mut _| backup.run(job, reports).await;
-            return Box::pin(BackupJob::run(config(args), printer()?, signals, command)).await;
+            return Box::pin(BackupJob::run(builder(args), printer()?, signals, command)).await;
         }
         Some(Verb::Restore(restore)) => {
             let command = async |job, reports: &mut _| Box::pin(restore.run(job, &context, reports)).await;
-            return Box::pin(BackupJob::run(config(args), printer()?, signals, command)).await;
+            return Box::pin(BackupJob::run(builder(args), printer()?, signals, command)).await;
         }
         _ => {}
     }
@@ -229,7 +229,7 @@ async fn start_with_node(
     if let Some(Verb::Link(link)) = &mut prepared.verb {
         let context = service::NodelessContext::new(args, &diagnostics);
         tokio::select! {
-            fetched = link.fetch_key(config(args), &context) => fetched?,
+            fetched = link.fetch_key(builder(args), &context) => fetched?,
             () = signals.recv() => return interrupted(),
         }
     }
@@ -391,8 +391,16 @@ async fn show_warnings(events: Option<Events>, verb: &Verb, diagnostics: &Diagno
             let Notification::Update(Update::Warning { code, message, .. }) = notification else {
                 continue;
             };
-            let is_about_relay = code == "invitation-refused" || code.starts_with("relay-");
-            let is_listed = code == "invitation-refused" && verb.lists_teams();
+            let is_about_relay = matches!(
+                code,
+                Code::InvitationRefused
+                    | Code::RelayBack
+                    | Code::RelayClock
+                    | Code::RelayMail
+                    | Code::RelayRefused
+                    | Code::RelayUnreachable
+            );
+            let is_listed = code == Code::InvitationRefused && verb.lists_teams();
             let is_reported_by_command = is_listed || (is_about_relay && verb.reports_relay());
             if !is_reported_by_command {
                 diagnostics.say(&format!("* {}", visible(&message)));
@@ -404,25 +412,22 @@ async fn show_warnings(events: Option<Events>, verb: &Verb, diagnostics: &Diagno
 
 /// Returns all settings of the node.
 fn builder(args: &Args) -> Builder {
-    let guard = if args.any_network { HomeGuard::Off } else { HomeGuard::On };
-    let builder = Builder::from(config(args)).conversations(true).envelopes(!args.no_envelopes).home_guard(guard);
-    builder.file_quota(args.file_quota).fetch_files_up_to(if args.keep_files { u64::MAX } else { AUTO_FETCH })
-}
-
-/// Returns the library's configuration.
-fn config(args: &Args) -> Config {
     // Such a command uses the name itself, once it has seen that the user has none.
     let is_nick_of_post = args.nick_is_for_this_run && args.verb.as_ref().is_some_and(Verb::posts);
-    Config {
-        profile: args.name.clone(),
-        data_dir: args.data_dir.clone(),
-        room_limit: args.room_limit,
-        run_dir: args.run_dir.clone(),
-        memory: args.memory,
-        nick: if is_nick_of_post { None } else { args.nick.clone() },
-        listen: args.listen.clone(),
-        connect: args.connect.clone(),
-        mdns: !args.no_mdns,
-        ..Config::default()
-    }
+    let mut builder = Builder::default()
+        .profile(&args.name)
+        .memory(args.memory)
+        .room_limit(args.room_limit)
+        .listen(args.listen.clone())
+        .connect(args.connect.clone())
+        .mdns(!args.no_mdns)
+        .conversations(true)
+        .envelopes(!args.no_envelopes)
+        .home_guard(if args.any_network { HomeGuard::Off } else { HomeGuard::On })
+        .file_quota(args.file_quota)
+        .fetch_files_up_to(if args.keep_files { u64::MAX } else { AUTO_FETCH });
+    builder.data_dir.clone_from(&args.data_dir);
+    builder.run_dir.clone_from(&args.run_dir);
+    builder.nick = if is_nick_of_post { None } else { args.nick.clone() };
+    builder
 }

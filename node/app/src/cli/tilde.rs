@@ -1,6 +1,6 @@
 //! Paths that begin with `~`. No shell expands those in the configuration file, or in `--data-dir=~/chat`.
 
-use distchat_node::Config;
+use distchat_node::Builder;
 
 use super::args::Args;
 pub(super) use distchat_client::features::files::paths::in_home as expand;
@@ -13,7 +13,8 @@ pub(super) fn expand_all(args: &mut Args) -> Option<String> {
     args.download_dir = args.download_dir.take().map(|path| expand(&path).unwrap_or(path));
     // A data directory without `~` needs neither a change nor a notice.
     let expanded = expand(args.data_dir.as_deref()?)?;
-    let as_written = Config { profile: args.name.clone(), data_dir: args.data_dir.clone(), ..Config::default() };
+    let mut as_written = Builder::default().profile(&args.name);
+    as_written.data_dir.clone_from(&args.data_dir);
     let unexpanded = as_written.directory().ok().flatten();
     let Some(old) = unexpanded.filter(|profile| profile.is_dir()) else {
         args.data_dir = Some(expanded);

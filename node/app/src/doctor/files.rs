@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use distchat_node::{Config, inspect};
+use distchat_node::{Builder, inspect};
 
 use super::observed::{Files, KeyFile, ProfileLock};
 
@@ -20,7 +20,7 @@ const GROUP_AND_OTHERS: u32 = 0o077;
 ///
 /// # Errors
 /// If there is no place for the files; the text says what to do.
-pub(crate) fn observe(config: &Config) -> Result<Option<Files>, String> {
+pub(crate) fn observe(config: &Builder) -> Result<Option<Files>, String> {
     let Some(dir) = config.directory().map_err(|error| error.for_command_line())? else { return Ok(None) };
     let place = nearest_existing(&dir);
     Ok(Some(Files {
@@ -136,8 +136,8 @@ mod tests {
 
     use super::*;
 
-    fn config(dir: &Path) -> Config {
-        Config { profile: "ann".into(), data_dir: Some(dir.to_owned()), ..Config::default() }
+    fn config(dir: &Path) -> Builder {
+        Builder::default().profile("ann").data_dir(dir)
     }
 
     #[test]
@@ -147,7 +147,7 @@ mod tests {
         assert!(!files.exists && files.unwritable.is_none() && files.free.is_some());
         assert_eq!((files.key, files.history, files.lock), (KeyFile::Absent, History::Absent, ProfileLock::Free));
         assert_eq!(fs::read_dir(temp.path()).unwrap().count(), 0, "nothing was made");
-        assert!(observe(&Config { memory: true, ..config(temp.path()) }).unwrap().is_none());
+        assert!(observe(&config(temp.path()).memory(true)).unwrap().is_none());
     }
 
     #[test]

@@ -10,7 +10,7 @@ use std::{
 };
 
 use distchat_node::{
-    Config, DEFAULT_PORT, Multiaddr, PeerId,
+    Builder, DEFAULT_PORT, Multiaddr, PeerId,
     probe::{Answer, AskError, Link, Met, PERIOD, Prober, Request, Unmet, Via, Who, call, nonce_of, packet},
 };
 use futures::StreamExt;
@@ -52,7 +52,7 @@ pub(super) struct Ports {
 
 impl Ports {
     /// Takes the ports from the options, or else from a running node, or else the default.
-    pub(super) fn of(config: &Config, running: &[Multiaddr]) -> Self {
+    pub(super) fn of(config: &Builder, running: &[Multiaddr]) -> Self {
         let listen = if config.listen.is_empty() { running } else { &config.listen };
         if listen.is_empty() {
             return Self { tcp: DEFAULT_PORT, udp: DEFAULT_PORT };
@@ -403,10 +403,10 @@ mod tests {
     fn ports_are_those_of_the_options_or_of_a_running_node() {
         let list = |texts: &[&str]| texts.iter().map(|text| text.parse().unwrap()).collect::<Vec<Multiaddr>>();
         let running = list(&["/ip4/10.0.0.1/tcp/40000/p2p/12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA"]);
-        let config = Config::default();
+        let config = Builder::default();
         assert_eq!(Ports::of(&config, &[]), Ports { tcp: DEFAULT_PORT, udp: DEFAULT_PORT });
         assert_eq!(Ports::of(&config, &running), Ports { tcp: 40000, udp: 0 });
         let listen = list(&["/ip4/0.0.0.0/udp/7/quic-v1", "/ip4/0.0.0.0/tcp/4001"]);
-        assert_eq!(Ports::of(&Config { listen, ..config }, &running), Ports { tcp: 4001, udp: 7 });
+        assert_eq!(Ports::of(&config.listen(listen), &running), Ports { tcp: 4001, udp: 7 });
     }
 }

@@ -54,7 +54,7 @@ use distchat_client::base::system::System;
 use distchat_client::features::homes::report;
 use distchat_client::rpc::running_node;
 use distchat_node::{
-    Builder, Config, Device, Multiaddr, PeerId, inspect,
+    Builder, Device, Multiaddr, PeerId, inspect,
     probe::{Link, Prober, links},
 };
 use tokio::task::spawn_blocking;
@@ -78,7 +78,7 @@ struct Machine {
 
 /// Examines everything that `config` uses, and returns the findings. Reports each step to `progress`, as
 /// one line. Takes about ten seconds, and half a minute longer if there is nobody to ask.
-pub(crate) async fn examine(config: Config, node: Builder, progress: &mut (dyn FnMut(&str) + Send)) -> Vec<Finding> {
+pub(crate) async fn examine(config: Builder, node: Builder, progress: &mut (dyn FnMut(&str) + Send)) -> Vec<Finding> {
     progress("checking this computer's network and files");
     let config_copy = config.clone();
     let machine = match spawn_blocking(move || observe(&config_copy)).await {
@@ -194,7 +194,7 @@ fn of_clone(clone: &Device) -> Finding {
 }
 
 /// Makes the observations that take only a moment. May block.
-fn observe(config: &Config) -> std::io::Result<Machine> {
+fn observe(config: &Builder) -> std::io::Result<Machine> {
     let (interfaces, routes) = interfaces::observe()?;
     let files = files::observe(config);
     Ok(Machine {

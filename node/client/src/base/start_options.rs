@@ -28,28 +28,27 @@ pub struct StartOptions {
 impl StartOptions {
     /// `any_network` is left off: the profile has a say in it, too.
     pub fn of(builder: &Builder) -> Self {
-        let config = builder.config();
         let absolute = |path: &PathBuf| std::path::absolute(path).unwrap_or_else(|_| path.clone());
         Self {
-            listen: config.listen.clone(),
-            no_mdns: !config.mdns,
-            no_envelopes: !builder.sends_envelopes(),
+            listen: builder.listen.clone(),
+            no_mdns: !builder.mdns,
+            no_envelopes: !builder.envelopes,
             any_network: false,
-            keep_files: builder.keeps_all_files(),
-            room_limit: config.room_limit,
-            file_quota: builder.quota_of_files(),
-            run_dir: config.run_dir.as_ref().map(|path| absolute(path).display().to_string()),
+            keep_files: builder.fetch_files_up_to == u64::MAX,
+            room_limit: builder.room_limit,
+            file_quota: builder.file_quota,
+            run_dir: builder.run_dir.as_ref().map(|path| absolute(path).display().to_string()),
         }
     }
 
     /// Like [`Self::of`]. Returns `None` for a node that stays offline, which needs no restrictions and hands none on.
     pub(crate) fn if_online(builder: &Builder) -> Option<Self> {
-        if builder.config().offline { None } else { Some(Self::of(builder)) }
+        if builder.offline { None } else { Some(Self::of(builder)) }
     }
 
     /// Adds these restrictions to the settings of a program that takes over. Its own `--listen` stays.
     pub(crate) fn restrict(&self, mut builder: Builder) -> Builder {
-        if builder.config().listen.is_empty() {
+        if builder.listen.is_empty() {
             builder = builder.listen(self.listen.clone());
         }
         if self.no_mdns {

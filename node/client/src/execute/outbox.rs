@@ -360,7 +360,7 @@ async fn post_all(room: &Room, posts: &[(u64, Post)]) -> Result<Vec<Line>, Probl
 
 #[cfg(test)]
 mod tests {
-    use distchat_node::Config;
+    use distchat_node::Node;
 
     use super::*;
     use crate::model::policy::Asking;
@@ -369,7 +369,7 @@ mod tests {
 
     #[tokio::test]
     async fn posts_and_commands_keep_their_order() {
-        let config = Config { memory: true, offline: true, ..Config::default() };
+        let config = Node::builder().memory(true).offline(true);
         let node = Client::start(config, FrontEnd::Chat).await.unwrap();
         let mut outbox = Outbox::new(node.clone(), Policy { asking: Asking::Never, ..Policy::CHAT });
         let room = room_name("general");

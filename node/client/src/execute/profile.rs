@@ -190,7 +190,7 @@ fn called(members: &[Member], who: &str) -> BTreeSet<AuthorId> {
 mod tests {
     use std::time::Duration;
 
-    use distchat_node::{Config, GuestId, RoomState};
+    use distchat_node::{GuestId, Node, RoomState};
 
     use super::*;
     use crate::execute::session;
@@ -198,7 +198,7 @@ mod tests {
     use distchat_samples::room_name;
 
     async fn start() -> Client {
-        Client::start(Config { memory: true, offline: true, ..Config::default() }, FrontEnd::Chat).await.unwrap()
+        Client::start(Node::builder().memory(true).offline(true), FrontEnd::Chat).await.unwrap()
     }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -66,8 +66,7 @@ pub(super) enum NodeLocation {
 
 impl Client {
     /// Uses the profile's node if it is running, otherwise starts it and lets other programs use it.
-    pub async fn open(config: impl Into<Builder>, front_end: FrontEnd) -> Result<Self, OpenError> {
-        let config = config.into();
+    pub async fn open(config: Builder, front_end: FrontEnd) -> Result<Self, OpenError> {
         Ok(match holder::attach_or_start(&config, &config).await? {
             FoundNode::Here(node) => Self::host(node, &config, front_end, HostRole::Permanent),
             FoundNode::There(greeted) => Self::attached(*greeted, None, config, front_end),
@@ -97,8 +96,8 @@ impl Client {
     }
 
     /// Starts the node in this process and lets other programs use it. Never uses another process's node.
-    pub async fn start(config: impl Into<Builder>, front_end: FrontEnd) -> Result<Self, OpenError> {
-        let (node, config) = holder::start(config.into()).await?;
+    pub async fn start(config: Builder, front_end: FrontEnd) -> Result<Self, OpenError> {
+        let (node, config) = holder::start(config).await?;
         Ok(Self::host(node, &config, front_end, HostRole::Permanent))
     }
 
@@ -129,7 +128,7 @@ impl Client {
     fn attached(greeted: Greeted, server: Option<RpcServer>, config: Builder, front_end: FrontEnd) -> Self {
         let is_own_node = server.is_some();
         let (remote, mut attached) = greeted.attach(is_own_node);
-        attached.addresses.clone_from(&config.config().connect);
+        attached.addresses.clone_from(&config.connect);
         attached.own_options = StartOptions::if_online(&config);
         let hello = Arc::clone(&remote.hello);
         let client = Self(Arc::new(ClientState {

@@ -378,7 +378,7 @@ impl RpcConnection<'_> {
             // Such a program may ignore the answer, and would then miss every message.
             let message = "the running distchat was upgraded, and sends no updates of the earlier form: restart this \
                            program, or adapt it as the changelog says";
-            let warning = Update::Warning { code: "other-version".into(), message: message.to_owned() };
+            let warning = Update::Warning { code: Code::OtherVersion, message: message.to_owned() };
             self.send(&FromNode::Event { event: warning.into() });
             return Err(Problem::invalid_request(message));
         }

@@ -168,6 +168,56 @@ impl From<Code> for Exit {
             | Code::Unwritable
             | Code::WebState
             | Code::WrongTime => Self::Other,
+            // Warnings end no command.
+            Code::AddressesUnsaved
+            | Code::AliasDiffers
+            | Code::BlockOverruled
+            | Code::ClockOff
+            | Code::Clone
+            | Code::ConversationsStopped
+            | Code::CutUnsent
+            | Code::DecisionFailed
+            | Code::DecisionsUnsent
+            | Code::DevicesAway
+            | Code::DevicesUnsaved
+            | Code::Disk
+            | Code::FilesStopped
+            | Code::Forked
+            | Code::HidesUnsent
+            | Code::HistoryDamaged
+            | Code::HistoryMended
+            | Code::HistoryReplaced
+            | Code::HomesUnsaved
+            | Code::HostChanged
+            | Code::KeyRetired
+            | Code::Lagged
+            | Code::ListenFailed
+            | Code::ListenerClosed
+            | Code::MdnsOff
+            | Code::MdnsUnsent
+            | Code::MessageWithheld
+            | Code::MoveUnmarked
+            | Code::NameUnsent
+            | Code::NetworkRestarted
+            | Code::NetworkStopped
+            | Code::OtherVersion
+            | Code::PeerClockOff
+            | Code::PeerRefused
+            | Code::PeriodsFailed
+            | Code::ProposalUnsent
+            | Code::RelayBack
+            | Code::RelayMail
+            | Code::RelayRefused
+            | Code::RelayUnreachable
+            | Code::RetirementUnsent
+            | Code::RoomLimit
+            | Code::RunDirUnusable
+            | Code::StateUnsaved
+            | Code::TeamAlert
+            | Code::TeamRemoved
+            | Code::TitleUnsent
+            | Code::TopicUnsent
+            | Code::Unreachable => Self::Other,
         }
     }
 }

@@ -8,7 +8,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use distchat_node::{Builder, Code, Config, HeldPeer, Node, PeerInfo, StartError};
+use distchat_node::{Builder, Code, HeldPeer, Node, PeerInfo, StartError};
 use serde_json::json;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
@@ -56,7 +56,7 @@ pub(super) async fn attach_or_start(own: &Builder, config: &Builder) -> Result<F
         // Only a private directory is searched for a socket. Elsewhere, another user could plant one that leads to a
         // different profile's node, where this user would post under the wrong name. The start below corrects or
         // refuses such a directory.
-        if let Some(directory) = config.config().private_directory().await?
+        if let Some(directory) = config.private_directory().await?
             && let Some(mut greeted) = remote::greet(&directory).await?
         {
             greeted.hello.check_level()?;
@@ -89,7 +89,7 @@ pub(super) async fn start(mut config: Builder) -> Result<(Node, Builder), OpenEr
             started => return Ok((started?, config)),
         };
         // Only a node whose options are known may be asked.
-        let Some(hello) = running_hello(config.config()).await else {
+        let Some(hello) = running_hello(&config).await else {
             tokio::time::sleep(RETRY_PAUSE).await;
             continue;
         };
@@ -100,7 +100,7 @@ pub(super) async fn start(mut config: Builder) -> Result<(Node, Builder), OpenEr
                 return Err(hello.conflict(&conflicts).into());
             }
         }
-        if let Some((hello, answer)) = ask_once(config.config(), GIVE_WAY).await {
+        if let Some((hello, answer)) = ask_once(&config, GIVE_WAY).await {
             let has_refused = matches!(answer, Some(Err(_)));
             let ends_soon = hello.front_end == FrontEnd::Command;
             if has_refused && !ends_soon {
@@ -113,14 +113,14 @@ pub(super) async fn start(mut config: Builder) -> Result<(Node, Builder), OpenEr
 }
 
 /// Returns the peers of the profile's node, and those that it holds back, if it is running and answers.
-pub async fn running_node(config: &Config) -> Option<(Vec<PeerInfo>, Vec<HeldPeer>)> {
+pub async fn running_node(config: &Builder) -> Option<(Vec<PeerInfo>, Vec<HeldPeer>)> {
     let (hello, answer) = ask_once(config, "held-peers").await?;
     let held = answer.and_then(Result::ok).and_then(|json| serde_json::from_str(&json).ok());
     Some((hello.state.peers.clone(), held.unwrap_or_default()))
 }
 
 /// Like [`Client::check_options`](super::Client::check_options), for a program that uses no node itself.
-pub async fn check_running_node(config: &Config, wanted: &StartOptions, given: &[&str]) -> Result<(), Problem> {
+pub async fn check_running_node(config: &Builder, wanted: &StartOptions, given: &[&str]) -> Result<(), Problem> {
     match running_hello(config).await {
         Some(hello) => hello.check(wanted, given),
         None => Ok(()),
@@ -128,20 +128,20 @@ pub async fn check_running_node(config: &Config, wanted: &StartOptions, given: &
 }
 
 /// Returns the version and the process id of the profile's node, if it is running and answers.
-pub(crate) async fn running_version(config: &Config) -> Option<(String, u32)> {
+pub(crate) async fn running_version(config: &Builder) -> Option<(String, u32)> {
     let hello = running_hello(config).await?;
     Some((hello.version, hello.pid))
 }
 
 /// Returns the first line of the profile's node, if it is running and answers.
-async fn running_hello(config: &Config) -> Option<Hello> {
+async fn running_hello(config: &Builder) -> Option<Hello> {
     let Ok(Some(directory)) = config.private_directory().await else { return None };
     let Ok(Some(greeted)) = remote::greet(&directory).await else { return None };
     Some(greeted.hello)
 }
 
 /// Returns the first line of the profile's node, if one runs, and its answer to a request, if it gives one.
-async fn ask_once(config: &Config, verb: &str) -> Option<(Arc<Hello>, Option<Result<String, Problem>>)> {
+async fn ask_once(config: &Builder, verb: &str) -> Option<(Arc<Hello>, Option<Result<String, Problem>>)> {
     let Ok(Some(directory)) = config.private_directory().await else { return None };
     let Ok(Some((remote, attached))) = remote::attach(directory).await else { return None };
     let (reply, mut answer) = oneshot::channel();

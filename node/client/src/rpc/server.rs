@@ -138,7 +138,6 @@ fn log_crash(ended: Result<(), tokio::task::JoinError>) {
 
 #[cfg(test)]
 mod tests {
-    use distchat_node::Config;
 
     use super::*;
     use crate::rpc::remote;
@@ -146,7 +145,7 @@ mod tests {
     #[tokio::test]
     async fn excess_client_is_refused_until_a_place_is_free() {
         let directory = tempfile::tempdir().unwrap();
-        let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await.unwrap();
+        let node = Node::builder().memory(true).offline(true).start().await.unwrap();
         let host = RpcHost::new(node.clone(), Arc::default(), FrontEnd::Daemon, HostRole::Permanent, None);
         let stop = host.stop.clone();
         let socket = Socket::listen(directory.path()).unwrap();

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use distchat_node::{Code, Config, Query, RoomState, Update};
+use distchat_node::{Builder, Code, Query, RoomState, Update};
 
 use super::*;
 
@@ -15,8 +15,8 @@ async fn both(disk: &tempfile::TempDir) -> (Client, Client) {
     (host, attach(disk).await)
 }
 
-fn config(disk: &tempfile::TempDir) -> Config {
-    Config { data_dir: Some(disk.path().to_owned()), offline: true, ..Config::default() }
+fn config(disk: &tempfile::TempDir) -> Builder {
+    Builder::default().data_dir(disk.path()).offline(true)
 }
 
 async fn attach(disk: &tempfile::TempDir) -> Client {

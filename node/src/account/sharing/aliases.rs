@@ -15,6 +15,7 @@ use crate::{
         names::Alias,
         rooms::{RoomEntry, Rooms},
     },
+    model::error::Code,
     model::{
         devices::{
             decision::{Field, Value},
@@ -108,7 +109,7 @@ fn warn_of_differences(step: &mut Step<'_>, wanted: &FieldChanges<'_>, ledger: &
             && step.account.agreed.has_missed(field, ledger)
         {
             let message = format!("what another device of yours calls {there} is {here} here; {there} is another one");
-            step.warn("alias-differs", message);
+            step.warn(Code::AliasDiffers, message);
         }
     }
 }

@@ -20,6 +20,7 @@ use super::{
     rooms::{Membership, Partner, RoomEntry},
     teams::{adding, has_admin_rights},
 };
+use crate::model::error::Code;
 use crate::model::{
     devices::{
         decision::{Decision, Field, ProfilePart, Value},
@@ -202,7 +203,7 @@ pub(super) fn yield_to(step: &mut Step<'_>, ledger: &Ledger) {
         {
             let message =
                 "was blocked in this copy of your profile, but not on your other device, whose decision holds";
-            step.warn("block-overruled", format!("{} {message}: `block` blocks again", entry.alias));
+            step.warn(Code::BlockOverruled, format!("{} {message}: `block` blocks again", entry.alias));
         }
         follow::edit(step, field, None);
     }

@@ -1,6 +1,7 @@
 //! What has happened since a node began to start, for readers that could not subscribe yet.
 
 use super::{EVENT_BUFFER, Update};
+use crate::model::error::Code;
 
 /// How many updates are kept once the node has had a reader. They then serve only further readers, which are rare.
 const FOR_LATER_READERS: usize = 4096;
@@ -36,7 +37,7 @@ impl Backlog {
         let gap = if self.is_recording {
             None
         } else {
-            Some(Update::Warning { code: "lagged".into(), message: message.into() })
+            Some(Update::Warning { code: Code::Lagged, message: message.into() })
         };
         self.updates.iter().cloned().chain(gap)
     }

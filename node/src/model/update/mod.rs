@@ -7,7 +7,6 @@ mod backlog;
 pub(crate) mod trace;
 
 use std::{
-    borrow::Cow,
     collections::VecDeque,
     pin::Pin,
     sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, RwLock, RwLockReadGuard},
@@ -25,6 +24,7 @@ use self::{
     trace::{Trace, Tracers},
 };
 use super::{
+    error::Code,
     event::{Reaction, RoomState, RoomTopic},
     file::FileStatus,
     home::HeldPeer,
@@ -141,7 +141,7 @@ pub enum Update {
     /// Something that the user should know.
     Warning {
         /// A short name for programs.
-        code: Cow<'static, str>,
+        code: Code,
         /// What is wrong and what to do.
         message: String,
     },
@@ -515,8 +515,8 @@ impl EventHub {
         }
     }
 
-    pub(crate) fn warn(&self, code: &'static str, message: String) {
-        self.emit(Update::Warning { code: code.into(), message });
+    pub(crate) fn warn(&self, code: Code, message: String) {
+        self.emit(Update::Warning { code, message });
     }
 
     /// Closes the channels: readers get the events so far, and then learn that no more will follow.

@@ -39,17 +39,10 @@
 //! ```
 //! # #[tokio::main]
 //! # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-//! use distchat_node::{Config, Node, probe::{Answer, Prober, Request}};
+//! use distchat_node::{Node, probe::{Answer, Prober, Request}};
 //!
-//! # let config = |profile: &str| Config {
-//! #     profile: profile.into(),
-//! #     memory: true,
-//! #     mdns: false,
-//! #     same_machine: false,
-//! #     listen: vec!["/ip4/127.0.0.1/tcp/0".parse().unwrap()],
-//! #     ..Config::default()
-//! # };
-//! let node = Node::start(config("alice")).await?;
+//! # let config = |profile: &str| Node::builder().profile(profile).memory(true).mdns(false).same_machine(false).listen(["/ip4/127.0.0.1/tcp/0".parse().unwrap()]);
+//! let node = config("alice").start().await?;
 //! let mut prober = Prober::new()?;
 //! let met = prober.meet(&node.listeners()[0]).await?;
 //! assert!(met.speaks && met.helps);

@@ -9,6 +9,7 @@ use libp2p::{PeerId, identify};
 use tracing::debug;
 
 use super::{NetworkTask, other_versions::VersionWarnings};
+use crate::model::error::Code;
 use crate::net::{
     address::ip,
     limits::budget::{Offence, Offences, REFUSED_FOR},
@@ -70,7 +71,7 @@ impl NetworkTask {
             None => "?".to_owned(),
         };
         if let Some(words) = self.bans.version_warnings.warning(Instant::now(), &place, agent, &info.protocols) {
-            self.out.warn("other-version", words);
+            self.out.warn(Code::OtherVersion, words);
         }
         self.refuse(peer);
     }
@@ -79,7 +80,7 @@ impl NetworkTask {
     fn refuse_because(&mut self, peer: PeerId, why: &str) {
         self.out.counting.refused.add();
         self.out.warn(
-            "peer-refused",
+            Code::PeerRefused,
             format!("the computer {peer} is refused for {} minutes: {why}", REFUSED_FOR.as_secs() / 60),
         );
         self.refuse(peer);

@@ -19,6 +19,7 @@ use tracing::debug;
 
 use super::{NetworkTask, behaviour::BehaviourEvent, peers::Path};
 use crate::{
+    model::error::Code,
     net::{
         NetEvent,
         address::{dialable, dialable_or_named, ip, is_routable, name, tcp},
@@ -129,7 +130,7 @@ impl NetworkTask {
 
     pub(super) fn on_run_dir(&mut self, event: RunDirEvent) {
         match event {
-            RunDirEvent::Unusable(why) => self.out.warn("run-dir-unusable", why),
+            RunDirEvent::Unusable(why) => self.out.warn(Code::RunDirUnusable, why),
             RunDirEvent::Neighbours(neighbours) => self.on_neighbours(neighbours),
         }
     }
@@ -319,10 +320,11 @@ impl NetworkTask {
         let address = &dial.address;
         if failure == Failure::Myself {
             let message = format!("{address} is your own address; trying again in case that changes");
-            self.out.warn("address-own", message);
+            self.out.warn(Code::AddressOwn, message);
         } else {
             let why = dial_cause(error);
-            self.out.warn("unreachable", format!("cannot connect to {address} ({why}); trying again until it works"));
+            self.out
+                .warn(Code::Unreachable, format!("cannot connect to {address} ({why}); trying again until it works"));
         }
     }
 }

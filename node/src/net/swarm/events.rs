@@ -20,6 +20,7 @@ use super::{
     peers::{Connection, End, Path},
     services::is_prober,
 };
+use crate::model::error::Code;
 use crate::net::{
     NetEvent, NetInput,
     address::{ip, tcp},
@@ -67,7 +68,7 @@ impl NetworkTask {
                     Err(error) => io_cause(&error),
                 };
                 let places: Vec<String> = addresses.iter().map(Multiaddr::to_string).collect();
-                self.out.warn("listener-closed", format!("no longer listening on {}: {why}", places.join(", ")));
+                self.out.warn(Code::ListenerClosed, format!("no longer listening on {}: {why}", places.join(", ")));
             }
             SwarmEvent::ListenerError { error, .. } => debug!(%error, "a listener's trouble"),
             _ => {}

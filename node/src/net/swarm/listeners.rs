@@ -16,6 +16,7 @@ use socket2::{Socket, Type};
 use tracing::{debug, info};
 
 use super::{behaviour::Behaviour, supervision::Supervised};
+use crate::model::error::Code;
 use crate::net::{
     NetError,
     address::ip,
@@ -99,7 +100,7 @@ impl Listeners {
                 }
                 Err(error) if must_work => return Err(error),
                 Err(error) if is_ipv6(&address) => debug!(%error, "no IPv6"),
-                Err(error) => self.supervised.out.warn("listen-failed", error.to_string()),
+                Err(error) => self.supervised.out.warn(Code::ListenFailed, error.to_string()),
             }
             self.slots.push(ListenSlot { address, listener, retry });
             // The first listener holds the port for TCP now. QUIC comes next, and needs the UDP port that this socket holds.
@@ -136,7 +137,7 @@ impl Listeners {
                 }
                 Err(error) if is_wait_over && !retry.warned => {
                     retry.warned = true;
-                    self.supervised.out.warn("listen-failed", format!("{error}; trying again every second"));
+                    self.supervised.out.warn(Code::ListenFailed, format!("{error}; trying again every second"));
                 }
                 Err(_) => {}
             }
@@ -289,7 +290,7 @@ mod tests {
             task.listeners.retry(&mut task.swarm, Instant::now() + PORT_WAIT);
         }
         let Ok(NetEvent::Warning { code, message }) = heard.try_recv() else { panic!("nothing is told") };
-        assert_eq!(code, "listen-failed");
+        assert_eq!(code, Code::ListenFailed);
         assert!(message.starts_with(&format!("cannot listen on {address}: port already in use")), "{message}");
         assert!(heard.try_recv().is_err(), "it is told once");
         drop(socket);

@@ -46,6 +46,7 @@ use super::{
     sync::routing::Rooms,
     transport::teardown::Teardown,
 };
+use crate::model::error::Code;
 use crate::util::time::ticker;
 
 /// How many commands are taken from a queue at a time.
@@ -118,7 +119,7 @@ impl TaskOutputs {
         }
     }
 
-    fn warn(&self, code: &'static str, message: String) {
+    fn warn(&self, code: Code, message: String) {
         self.event(NetEvent::Warning { code, message });
     }
 }

@@ -14,6 +14,7 @@ use tracing::{debug, error};
 
 use super::{Ended, NetworkTask, TaskInputs, TaskOutputs, listeners::Start, start};
 use crate::{
+    model::error::Code,
     net::{
         Gate, NetConfig, NetError, NetEvent, NetInput,
         address::dialable_or_named,
@@ -243,7 +244,7 @@ pub(super) async fn supervise(
             Decision::Restart(pause) => {
                 error!(failure, ?pause, "the network task crashed and is being restarted");
                 let message = "the network task crashed and is being restarted: everybody will be back in a moment";
-                supervised.out.warn("network-restarted", message.to_owned());
+                supervised.out.warn(Code::NetworkRestarted, message.to_owned());
                 tokio::time::sleep(pause).await;
             }
             Decision::GiveUp => {

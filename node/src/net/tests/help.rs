@@ -7,6 +7,7 @@ use libp2p::{Multiaddr, PeerId};
 use tokio::{sync::mpsc, task::JoinHandle, time::timeout};
 use tokio_util::sync::CancellationToken;
 
+use crate::model::error::Code;
 use crate::net::{Inputs, NetConfig, NetEvent, NetInput, Network, start, sync::inbox::tests::inbox};
 
 /// Longer than any step takes on a busy machine.
@@ -78,7 +79,7 @@ impl TestNode {
     }
 
     /// Returns the code and text of the next warning.
-    pub(super) async fn warning(&mut self) -> (&'static str, String) {
+    pub(super) async fn warning(&mut self) -> (Code, String) {
         loop {
             if let NetEvent::Warning { code, message } = self.event().await {
                 return (code, message);

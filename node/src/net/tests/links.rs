@@ -6,6 +6,7 @@ use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
 use super::help::{TestNode, quiet, soon, until};
+use crate::Code;
 use crate::{
     net::{ConnectError, NetConfig, NetEvent, NetInput, start, sync::inbox::tests::inbox},
     util::restart::MAX_RESTARTS,
@@ -73,13 +74,13 @@ async fn absent_wanted_node_is_reported_once() {
     let mut a = TestNode::start(quiet()).await;
     a.net.connect(address).await.unwrap();
     let (code, message) = a.warning().await;
-    assert_eq!(code, "unreachable");
+    assert_eq!(code, Code::Unreachable);
     assert!(message.contains("refused"), "{message}");
     assert!(matches!(a.net.connect(a.address()).await, Err(ConnectError::Own(_))));
     let mut bare = a.address();
     bare.pop();
     a.net.connect(bare).await.unwrap();
-    assert_eq!(a.warning().await.0, "address-own");
+    assert_eq!(a.warning().await.0, Code::AddressOwn);
 }
 
 #[tokio::test]
@@ -172,7 +173,7 @@ async fn swarm_survives_a_crash() {
     let address = a.address();
 
     a.net.crash().await;
-    assert_eq!(a.warning().await.0, "network-restarted");
+    assert_eq!(a.warning().await.0, Code::NetworkRestarted);
     // The node is back with the same id and address, in the same rooms.
     assert_eq!((room_a.down().await, room_b.down().await), (b.id(), a.id()));
     assert_eq!((room_a.up().await, room_b.up().await), (b.id(), a.id()));
@@ -207,7 +208,7 @@ async fn after_a_crash_quic_is_back_at_its_port() {
         assert_eq!((room_a.up().await, room_b.up().await), (b.id(), a.id()));
 
         a.net.crash().await;
-        assert_eq!(a.warning().await.0, "network-restarted");
+        assert_eq!(a.warning().await.0, Code::NetworkRestarted);
         assert_eq!((room_a.down().await, room_b.down().await), (b.id(), a.id()));
         assert_eq!((room_a.up().await, room_b.up().await), (b.id(), a.id()));
         before.sort();

@@ -15,6 +15,7 @@ use libp2p::{
 };
 
 use super::help::{TestNode, quiet, soon, until};
+use crate::Code;
 use crate::net::{
     NetInput, RequestError,
     sync::codec,
@@ -143,7 +144,7 @@ async fn malformed_requests_are_charged_and_in_the_end_refused() {
     ask(&mut swarm, node.id(), &[0xff; 4]).await;
     let counters = node.net.counters();
     assert_eq!((counters.malformed, counters.charged, counters.refused), (9, 9, 1));
-    assert_eq!(node.warning().await.0, "peer-refused");
+    assert_eq!(node.warning().await.0, Code::PeerRefused);
     until_gone(&mut swarm, node.id()).await;
     swarm.dial(node.address()).unwrap();
     soon("refusal", async {

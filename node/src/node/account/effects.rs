@@ -15,6 +15,7 @@ use crate::{
         rooms::RoomEntry,
     },
     files,
+    model::error::Code,
     model::{
         error::RoomError,
         private::{PrivateError, Standing},
@@ -120,7 +121,7 @@ impl Committer {
             Ok(_) | Err(RoomError::Closed) => {}
             Err(error) => {
                 let message = format!("{room} follows your decision only at the next start: {error}");
-                self.events.warn("decision-failed", message);
+                self.events.warn(Code::DecisionFailed, message);
             }
         }
     }

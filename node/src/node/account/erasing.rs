@@ -134,7 +134,7 @@ impl Eraser {
             if !is_last && let Err(error) = &result {
                 let shown = account.rooms.shown(room.expose());
                 let message = format!("an interrupted `forget` in {shown} is not finished, so repeat it: {error}");
-                self.events.warn(error.code().as_str(), message);
+                self.events.warn(error.code(), message);
             }
         }
         result

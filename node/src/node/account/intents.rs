@@ -12,6 +12,7 @@ use crate::{
         names::SecretName,
         observed::Observed,
     },
+    model::error::Code,
     model::{
         error::RoomError,
         kinds::{self, CUT, HIDE, TITLE},
@@ -130,17 +131,17 @@ impl Poster {
 }
 
 /// Returns the code and text of the warning for a task that is given up. `None` if it never is, like an invitation.
-fn warning_for(task: &IntentKind) -> Option<(&'static str, &'static str)> {
+fn warning_for(task: &IntentKind) -> Option<(Code, &'static str)> {
     Some(match task {
-        IntentKind::Introduce(_) => ("name-unsent", "the members do not see that you have joined"),
-        IntentKind::Cut { .. } => ("cut-unsent", "members may see different messages of the old room"),
-        IntentKind::Announce { .. } => ("move-unmarked", "only its invitation tells the others of the new room"),
-        IntentKind::Topic { .. } => ("topic-unsent", "the new room lacks the topic of the old one"),
-        IntentKind::Hides { .. } => ("hides-unsent", "the new room shows messages that were hidden in the old one"),
-        IntentKind::Title { .. } => ("title-unsent", "the new room lacks the title of the old one"),
-        IntentKind::Propose(_) => ("proposal-unsent", "the members are not told of the relay"),
+        IntentKind::Introduce(_) => (Code::NameUnsent, "the members do not see that you have joined"),
+        IntentKind::Cut { .. } => (Code::CutUnsent, "members may see different messages of the old room"),
+        IntentKind::Announce { .. } => (Code::MoveUnmarked, "only its invitation tells the others of the new room"),
+        IntentKind::Topic { .. } => (Code::TopicUnsent, "the new room lacks the topic of the old one"),
+        IntentKind::Hides { .. } => (Code::HidesUnsent, "the new room shows messages that were hidden in the old one"),
+        IntentKind::Title { .. } => (Code::TitleUnsent, "the new room lacks the title of the old one"),
+        IntentKind::Propose(_) => (Code::ProposalUnsent, "the members are not told of the relay"),
         IntentKind::Farewell { .. } => {
-            ("move-unmarked", "those outside of the team are not told where the room continues")
+            (Code::MoveUnmarked, "those outside of the team are not told where the room continues")
         }
         IntentKind::Invite { .. } | IntentKind::InviteToTeam { .. } | IntentKind::Erase { .. } => return None,
     })

@@ -75,7 +75,7 @@ impl AccountDriver {
     pub(super) async fn start(self: &Arc<Self>, services: &Services, defer_rooms: bool) {
         if let Err(error) = self.eraser.resume().await {
             let message = format!("an interrupted `forget` is not finished, so repeat it: {error}");
-            self.events.warn(error.code().as_str(), message);
+            self.events.warn(error.code(), message);
         }
         // A stored private room has no alias if release 0.4 has stored it, or the account was lost. A history that
         // cannot be read is reported when a room is opened.
@@ -88,7 +88,7 @@ impl AccountDriver {
         let reported = upkeep::waiting_at_start(&self.account.read(), &observed);
         if let Err(error) = self.upkeep.resume().await {
             let message = format!("an interrupted removal or invitation is not finished yet: {error}");
-            self.events.warn(error.code().as_str(), message);
+            self.events.warn(error.code(), message);
         }
         if defer_rooms {
             services.supervise("opening of joined rooms", self, |driver| async move {
@@ -115,7 +115,7 @@ impl AccountDriver {
                 continue;
             }
             if let Err(error) = self.resolver.open_room(&entry.alias).await {
-                self.events.warn(error.code().as_str(), format!("{} cannot be opened: {error}", entry.alias));
+                self.events.warn(error.code(), format!("{} cannot be opened: {error}", entry.alias));
             }
         }
     }

@@ -23,9 +23,8 @@ use crate::{
         devices::{Grant, LinkOutcome, Request, Response},
     },
     node::{
-        Builder, Node, account_file,
+        Builder, account_file,
         author_key::AuthorKey,
-        config::Config,
         error::{NodeError, StartError, Unwritable},
         profile::{self, Profile},
     },
@@ -65,7 +64,7 @@ impl From<StartError> for DeviceError {
 }
 
 impl Builder {
-    /// Makes an unused profile a device of the person who has shown this code: see [`Node::offer_link`]. Start its node
+    /// Makes an unused profile a device of the person who has shown this code: see [`crate::Node::offer_link`]. Start its node
     /// afterwards, with [conversations](Builder::conversations).
     ///
     /// The other device must be found within `patience`. It then asks its user whether to link this device, and
@@ -79,13 +78,14 @@ impl Builder {
         patience: Duration,
         asking: impl FnOnce(&str),
     ) -> Result<Linked, DeviceError> {
-        let config = self.config;
-        if config.memory {
+        // The nodes that are started here must open no conversation.
+        let builder = self.conversations(false);
+        if builder.memory {
             return Err(DeviceError::InMemory);
         }
-        check_unused(&config).await?;
-        let data_dir = config.data_dir.clone();
-        let profile_name = config.profile.clone();
+        check_unused(&builder).await?;
+        let data_dir = builder.data_dir.clone();
+        let profile_name = builder.profile.clone();
         let opening = spawn_blocking(move || {
             (Profile::open(data_dir.as_deref(), &profile_name), account_file::device_name(&profile_name))
         });
@@ -93,7 +93,7 @@ impl Builder {
         let profile = profile.map_err(StartError::from)?;
 
         // A temporary node with a throwaway key does the asking, while `profile` keeps the real one locked.
-        let node = Node::start(Config { memory: true, ..config }).await?;
+        let node = builder.memory(true).start().await?;
         // A separate task shuts the temporary node down, even if the caller stops waiting.
         let (stop, stop_signal) = tokio::sync::oneshot::channel::<()>();
         let node_to_stop = node.clone();
@@ -114,8 +114,8 @@ impl Builder {
 }
 
 /// A profile is unused if its history has nothing but its own names, and it knows nobody.
-async fn check_unused(config: &Config) -> Result<(), DeviceError> {
-    let node = Node::start(Config { offline: true, nick: None, ..config.clone() }).await?;
+async fn check_unused(builder: &Builder) -> Result<(), DeviceError> {
+    let node = Builder { offline: true, nick: None, ..builder.clone() }.start().await?;
     let store = &node.inner.shared.store;
     let authors = store.authors(None).await;
     let has_written = store.has_more_than_names().await;
@@ -125,7 +125,7 @@ async fn check_unused(config: &Config) -> Result<(), DeviceError> {
     let authors = authors.map_err(RoomError::from)?;
     let knows_others = authors.iter().any(|row| row.author != node.author());
     if !is_alone || knows_others || has_written.map_err(RoomError::from)? {
-        return Err(DeviceError::Used(config.profile.clone()));
+        return Err(DeviceError::Used(builder.profile.clone()));
     }
     Ok(())
 }

@@ -9,6 +9,7 @@ use tokio::sync::{Mutex, mpsc};
 use super::{list::DeviceList, offer::Offers, rounds::Decisions};
 use crate::{
     account::devices::DeviceInput,
+    model::error::Code,
     model::{devices::Identity, error::RoomError, update::EventHub},
     net::{
         Network, Pins,
@@ -115,7 +116,7 @@ impl Meeting {
             match response {
                 // The peer may be gone.
                 Ok(response) => drop(reply.send(response)),
-                Err(error) => self.events.warn("devices-unsaved", format!("another device gets no answer: {error}")),
+                Err(error) => self.events.warn(Code::DevicesUnsaved, format!("another device gets no answer: {error}")),
             }
         }
     }
@@ -137,7 +138,7 @@ impl Meeting {
         }
         self.own_peers.changed.notify_one();
         if is_new && let Some(clone) = self.list.find_clone(identity.id) {
-            self.events.warn("clone", format!("{}; {}", clone.clone_warning(), clone.clone_remedy()));
+            self.events.warn(Code::Clone, format!("{}; {}", clone.clone_warning(), clone.clone_remedy()));
         }
         if is_device {
             self.decisions.unthrottle_positions().await;

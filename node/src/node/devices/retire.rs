@@ -6,6 +6,7 @@ use distchat_crdt::{Draft, Key, Message, RoomId, RoomName, Signer, Timestamp, de
 
 use crate::{
     account::{AccountInput, marks, teams::TeamInput},
+    model::error::Code,
     model::{
         devices::DeviceError,
         error::RoomError,
@@ -103,7 +104,7 @@ impl Node {
             let room = self.open_room(&name).await?;
             match self.post_retirement(&room, new_key, until).await {
                 // A full room takes nothing, and must not keep the others from hearing of it.
-                Err(error @ RoomError::Paused { .. }) => self.hub().warn("retirement-unsent", error.to_string()),
+                Err(error @ RoomError::Paused { .. }) => self.hub().warn(Code::RetirementUnsent, error.to_string()),
                 posted => posted?,
             }
             if !room.name().is_conversation() {

@@ -16,6 +16,7 @@ use tokio::{
 
 use crate::{
     account::{AccountInput, devices::DeviceInput, homes::PublicRooms, marks::Following, sharing},
+    model::error::Code,
     model::{
         devices::{
             decision::{Decision, Field},
@@ -139,7 +140,7 @@ impl Decisions {
                 && let Some(error) = &error
             {
                 let message = format!("your other devices do not learn what you decide here: {error}");
-                self.events.warn("decisions-unsent", message);
+                self.events.warn(Code::DecisionsUnsent, message);
             }
             last_error = error;
             sleep(PAUSE).await;

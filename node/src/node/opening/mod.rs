@@ -23,7 +23,11 @@ use super::{
 use crate::{
     account::{AccountInput, rooms::RoomEntry},
     files,
-    model::{error::RoomError, state::StateChange, update::EventHub},
+    model::{
+        error::{Code, RoomError},
+        state::StateChange,
+        update::EventHub,
+    },
     room::{Access, ChangedRooms, Room, Slot, Wakes},
     store::Store,
 };
@@ -205,7 +209,7 @@ impl Opener {
     /// A failure is only a warning, because joining and leaving a public room must work on a full disk.
     async fn note_or_warn(&self, room: &RoomName, input: AccountInput) {
         if let Err(error) = self.account.note(input).await {
-            self.events.warn("state-unsaved", format!("it is not remembered whether you are in {room}: {error}"));
+            self.events.warn(Code::StateUnsaved, format!("it is not remembered whether you are in {room}: {error}"));
         }
     }
 }

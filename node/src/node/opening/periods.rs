@@ -14,6 +14,7 @@ use super::{Launcher, Turns};
 use crate::{
     account::{Account, plan},
     files,
+    model::error::Code,
     model::{
         error::RoomError,
         file::FileError,
@@ -74,7 +75,7 @@ impl Periods {
             {
                 let message =
                     format!("a room with disappearing messages cannot open or erase a part of its history: {error}");
-                self.events.warn("periods-failed", message);
+                self.events.warn(Code::PeriodsFailed, message);
             }
             for anchor in self.anchors() {
                 if self.events.has_readers() && self.has_changed(&anchor, last_ms, now_ms).await {

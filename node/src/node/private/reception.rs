@@ -213,7 +213,7 @@ impl Reception {
         match error {
             PrivateError::TooManyRequests if !state.has_warned_of_limit => {
                 state.has_warned_of_limit = true;
-                self.events.warn(error.code().as_str(), error.to_string());
+                self.events.warn(error.code(), error.to_string());
             }
             PrivateError::TooManyRequests | PrivateError::Blocked(_) => {
                 tracing::debug!(%error, "a conversation is refused");

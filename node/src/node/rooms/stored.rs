@@ -6,6 +6,7 @@ use distchat_crdt::{RoomName, private::Period};
 
 use super::StoredRoom;
 use crate::{
+    model::error::Code,
     model::{error::RoomError, update::EventHub},
     node::account_file::AccountFile,
     room::RoomContext,
@@ -73,7 +74,9 @@ impl StoredRooms {
                         found.push(StoredPeriod { room: room.clone(), id, period, store, number });
                     }
                     Ok(None) => {}
-                    Err(error) => self.events.warn("periods-failed", format!("a part of {room} is left out: {error}")),
+                    Err(error) => {
+                        self.events.warn(Code::PeriodsFailed, format!("a part of {room} is left out: {error}"))
+                    }
                 }
             }
         }

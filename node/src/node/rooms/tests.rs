@@ -3,12 +3,11 @@
 use std::sync::mpsc::sync_channel;
 
 use crate::model::error::Code;
-use crate::node::config::Config;
 use crate::node::tests::config;
 use crate::{ConnectError, Imported, Node, Page, Post, Room, RoomError, RoomState, Update, Verified};
 
 async fn offline(name: &str) -> (Node, Room) {
-    let node = Node::start(Config { offline: true, ..config(name) }).await.unwrap();
+    let node = config(name).offline(true).start().await.unwrap();
     let room = node.open_room(&"general".parse().unwrap()).await.unwrap();
     (node, room)
 }
@@ -70,17 +69,15 @@ async fn an_import_that_does_not_fit_the_disk_took_nothing_in() {
 async fn a_node_that_is_offline_has_no_network() {
     let temp = tempfile::tempdir().unwrap();
     let run_dir = temp.path().join("run");
-    let config = Config {
-        offline: true,
-        memory: false,
-        data_dir: Some(temp.path().join("data")),
-        run_dir: Some(run_dir.clone()),
-        same_machine: true,
-        mdns: true,
-        connect: vec!["/ip4/127.0.0.1/tcp/9".parse().unwrap()],
-        ..config("alice")
-    };
-    let node = Node::start(config).await.unwrap();
+    let config = config("alice")
+        .offline(true)
+        .memory(false)
+        .data_dir(temp.path().join("data"))
+        .run_dir(run_dir.clone())
+        .same_machine(true)
+        .mdns(true)
+        .connect(["/ip4/127.0.0.1/tcp/9".parse().unwrap()]);
+    let node = config.start().await.unwrap();
     assert_eq!(node.listeners(), []);
     let dialled = node.connect("/ip4/127.0.0.1/tcp/9".parse().unwrap()).await;
     assert_eq!(dialled, Err(ConnectError::Offline));
@@ -97,8 +94,8 @@ async fn a_node_that_is_offline_has_no_network() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn rooms_on_disk_and_rooms_of_peers_are_known() {
-    let alice = Node::start(config("alice")).await.unwrap();
-    let bob = Node::start(config("bob")).await.unwrap();
+    let alice = config("alice").start().await.unwrap();
+    let bob = config("bob").start().await.unwrap();
     let name = |text: &str| text.parse::<crate::RoomName>().unwrap();
     let stored = |rooms: Vec<crate::StoredRoom>| -> Vec<(String, u64)> {
         rooms.into_iter().map(|room| (room.name.to_string(), room.messages)).collect()

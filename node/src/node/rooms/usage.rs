@@ -26,7 +26,7 @@ pub struct RoomUsage {
     pub room: RoomName,
     /// How many messages of all kinds it has.
     pub messages: u64,
-    /// Their bytes, as the [limit of a room](crate::Config::room_limit) counts them. Indexes come on top.
+    /// Their bytes, as the [limit of a room](crate::Builder::room_limit) counts them. Indexes come on top.
     pub bytes: u64,
     /// How many copies of shared files are here.
     pub files: u64,

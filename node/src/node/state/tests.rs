@@ -4,7 +4,9 @@ use ciborium::cbor;
 use distchat_crdt::{AuthorId, Key, RoomName};
 use tempfile::TempDir;
 
-use crate::{Builder, GuestId, Node, Page, Post, ProfileState, Room, StateChange, Update, util::saved};
+use crate::{
+    Builder, GuestId, Node, Page, Post, ProfileState, Room, StateChange, Update, model::error::Code, util::saved,
+};
 
 const EVE: AuthorId = AuthorId([7; 32]);
 
@@ -174,7 +176,7 @@ async fn damaged_or_unwritable_state_is_reported_and_keeps_blocks() {
     assert_eq!(node.contacts(), [blocked]);
     node.change_state(mute("general", EVE, true)).unwrap();
     let warning = node.subscribe().next().await;
-    assert!(matches!(warning, Some(Update::Warning { code, .. }) if code == "state-unsaved"));
+    assert!(matches!(warning, Some(Update::Warning { code: Code::StateUnsaved, .. })));
     fs::remove_dir(profile.file("state.cbor.tmp")).unwrap();
     node.shutdown().await;
 

@@ -60,8 +60,7 @@ impl TeamDriver {
         for (team, entries) in self.bookkeeper.stored_rosters().await {
             if let Err(error) = self.bookkeeper.recover(team, entries).await {
                 self.exchange.close().await;
-                self.events
-                    .warn(error.code().as_str(), format!("your teams stay offline until the next start: {error}"));
+                self.events.warn(error.code(), format!("your teams stay offline until the next start: {error}"));
             }
         }
     }

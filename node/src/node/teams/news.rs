@@ -11,6 +11,7 @@ use crate::{
         Account,
         teams::{TeamRecord, claims, report::Report},
     },
+    model::error::Code,
     model::{
         error::RoomError,
         line::Change,
@@ -178,7 +179,7 @@ impl News {
 
     fn warn_if_unusable(&self, team: &TeamRecord) {
         if let Err(error) = team.check_member(self.account.me()) {
-            self.events.warn(error.code().as_str(), format!("{}: {error}", team.alias));
+            self.events.warn(error.code(), format!("{}: {error}", team.alias));
         }
     }
 
@@ -186,7 +187,7 @@ impl News {
         match team.standing(self.account.me()) {
             TeamStanding::Removed => {
                 let message = format!("you are no longer in the team {}: its rooms are read-only", team.alias);
-                self.events.warn("team-removed", message);
+                self.events.warn(Code::TeamRemoved, message);
             }
             TeamStanding::Refused(_) => self.warn_if_unusable(team),
             // Without any roster, this is a newly linked device, which needs no warning.
@@ -249,15 +250,15 @@ impl News {
             self.events.emit(Update::Team { team: team.alias.clone(), event: Some(event.into()) });
         }
         for warning in returns {
-            self.events.warn("team-alert", format!("{}: {warning}", team.alias));
+            self.events.warn(Code::TeamAlert, format!("{}: {warning}", team.alias));
         }
         for new in twins.iter().filter(|twins| !known_twins.contains(twins)) {
-            self.events.warn("team-alert", format!("{}: {new}", team.alias));
+            self.events.warn(Code::TeamAlert, format!("{}: {new}", team.alias));
         }
         let known_alerts = report_on(before).alerts();
         for alert in report.alerts() {
             if !known_alerts.contains(&alert) {
-                self.events.warn("team-alert", format!("{}: {alert}", team.alias));
+                self.events.warn(Code::TeamAlert, format!("{}: {alert}", team.alias));
             }
         }
         Ok(())

@@ -7,8 +7,8 @@ use crate::Receipt;
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn unconfirmed_post_stays_undelivered_after_leaving() {
     for sleeps in [false, true] {
-        let config = Config { offline: true, nick: Some("ana".into()), ..config("alice") };
-        let node = Node::start(config).await.unwrap();
+        let config = config("alice").offline(true).nick("ana");
+        let node = config.start().await.unwrap();
         if sleeps {
             node.inner.shared.wakes.let_all_sleep();
         }
@@ -32,8 +32,8 @@ async fn unconfirmed_post_stays_undelivered_after_leaving() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn receipt_outlives_its_peer() {
-    let alice = Node::start(config("alice")).await.unwrap();
-    let bob = Node::start(config("bob")).await.unwrap();
+    let alice = config("alice").start().await.unwrap();
+    let bob = config("bob").start().await.unwrap();
     let name = "general".parse().unwrap();
     let mut room = alice.open_room(&name).await.unwrap();
     bob.open_room(&name).await.unwrap();

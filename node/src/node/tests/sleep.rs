@@ -17,7 +17,7 @@ fn name(text: &str) -> RoomName {
 }
 
 async fn start(profile: &str) -> Node {
-    let node = Node::start(config(profile)).await.unwrap();
+    let node = config(profile).start().await.unwrap();
     node.inner.shared.wakes.let_all_sleep();
     node
 }
@@ -146,7 +146,7 @@ async fn a_room_that_sleeps_in_between_does_not_crash_more_often() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_room_that_sleeps_while_the_disk_fails_goes_on_once_it_works() {
-    let node = Node::start(Config { room_limit: 20_000, ..config("alice") }).await.unwrap();
+    let node = config("alice").room_limit(20_000).start().await.unwrap();
     node.inner.shared.wakes.let_all_sleep();
     let full = node.open_room(&name("full")).await.unwrap();
     let room = node.open_room(&name("general")).await.unwrap();

@@ -5,6 +5,7 @@ use tokio::sync::watch;
 
 use super::RoomTask;
 use crate::{
+    model::error::Code,
     model::{error::RoomError, private::Standing, update::Update},
     room::{RoomFailure, access::REQUEST_LIMIT, posting::MESSAGE_OVERHEAD, slot::KindAndBody},
     store::StoreError,
@@ -68,7 +69,7 @@ impl RoomTask {
             // has thinned a room knows that.
             let has_reached_limit = self.is_full() && !self.slot.access.is_thinned;
             if has_reached_limit && let Some(why) = self.why_paused() {
-                self.shared.events.emit(Update::Warning { code: "room-limit".into(), message: why.to_string() });
+                self.shared.events.emit(Update::Warning { code: Code::RoomLimit, message: why.to_string() });
             }
         }
         let state_has_changed = self.slot.set_paused(paused);

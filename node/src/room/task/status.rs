@@ -10,6 +10,7 @@ use distchat_crdt::{
 
 use super::{RoomTask, peers::peer_id};
 use crate::{
+    model::error::Code,
     model::{private::gap::Coverage, update::Update, update::trace::Transfer},
     room::slot::{RoomPeer, Status},
     store::Frontier,
@@ -175,7 +176,7 @@ impl RoomTask {
                 let how = if is_behind { "behind" } else { "ahead" };
                 let message =
                     format!("the clock of {name} is {how}, and is ignored; it should be set on that computer");
-                self.shared.events.emit(Update::Warning { code: "peer-clock-off".into(), message });
+                self.shared.events.emit(Update::Warning { code: Code::PeerClockOff, message });
             }
         }
     }

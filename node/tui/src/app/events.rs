@@ -8,7 +8,7 @@ use distchat_client::features::private::report::PrivateReport;
 use distchat_client::features::team::report::news;
 use distchat_client::model::question::Question;
 use distchat_client::model::report::{self, Report};
-use distchat_node::{AuthorId, Change, Concern, Key, Line, RoomName, RoomState, TeamEventKind, Trace, Update};
+use distchat_node::{AuthorId, Change, Code, Concern, Key, Line, RoomName, RoomState, TeamEventKind, Trace, Update};
 
 use super::alerts::NOTIFICATION_CHARS;
 use super::{App, IoRequest};
@@ -161,7 +161,7 @@ impl App {
             // was missed.
             Update::Lagged { .. } => self.refresh_rooms(),
             // This warning is good news.
-            Update::Warning { code, message } if code == "relay-back" => self.notice(&message),
+            Update::Warning { code: Code::RelayBack, message } => self.notice(&message),
             Update::Warning { message, .. } => self.error_notice(&message),
             // The chat learns of reactions and receipts through `Update::Line`.
             _ => {}

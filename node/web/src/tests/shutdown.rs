@@ -3,7 +3,7 @@
 use std::net::{SocketAddr, TcpStream};
 
 use distchat_client::rpc::{Client, FrontEnd};
-use distchat_node::Config;
+use distchat_node::Node;
 use serde_json::Value;
 use tokio::task::spawn_blocking;
 use tungstenite::WebSocket;
@@ -32,7 +32,7 @@ fn next_room_count(socket: &mut WebSocket<TcpStream>) -> Option<usize> {
 
 #[tokio::test]
 async fn page_keeps_its_rooms_while_the_node_shuts_down() {
-    let config = Config { memory: true, offline: true, ..Config::default() };
+    let config = Node::builder().memory(true).offline(true);
     let node = Client::start(config, FrontEnd::Command).await.unwrap();
     node.open_room(&"lobby".parse().unwrap()).await.unwrap();
     let options = WebOptions {

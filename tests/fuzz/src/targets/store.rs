@@ -2,7 +2,7 @@
 
 use std::{sync::LazyLock, time::Duration};
 
-use distchat_node::{Config, Node, Page, Post, inspect};
+use distchat_node::{Node, Page, Post, inspect};
 use tokio::runtime::Runtime;
 
 static RUNTIME: LazyLock<Runtime> = LazyLock::new(|| {
@@ -18,8 +18,8 @@ pub(super) fn run(bytes: &[u8]) {
     std::fs::write(&file, bytes).expect("there is room for a file");
     let looked = inspect::history(&file, Duration::from_secs(1));
     RUNTIME.block_on(async {
-        let config = Config { data_dir: Some(home.path().to_owned()), offline: true, ..Config::default() };
-        let started = Node::start(config).await;
+        let config = Node::builder().data_dir(home.path()).offline(true);
+        let started = config.start().await;
         let Ok(node) = started else { return };
         if let Ok(rooms) = node.stored_rooms().await {
             for stored in rooms.into_iter().take(3) {

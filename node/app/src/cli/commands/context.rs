@@ -258,7 +258,7 @@ mod tests {
     use std::ffi::OsString;
     use std::io::{ErrorKind, Write};
 
-    use distchat_node::Config;
+    use distchat_node::Node;
 
     use super::*;
     use crate::cli::args;
@@ -286,7 +286,7 @@ mod tests {
         let line = line.split(' ').map(OsString::from).collect::<Vec<_>>();
         let args = args::of(&args::parse(&line).unwrap()).unwrap();
         let verb = args.verb.clone().unwrap();
-        let config = Config { memory: true, offline: true, ..Config::default() };
+        let config = Node::builder().memory(true).offline(true);
         let client = Client::start(config, FrontEnd::Command).await.unwrap();
         let mut printer = Printer::to(
             SessionOutput::to(ClosedPipe).unwrap(),

@@ -30,7 +30,7 @@ pub(crate) struct Doctor {
 impl Doctor {
     /// Examines the machine. `node` is started only to test relays.
     pub(in crate::cli) async fn run(&self, node: Builder, json: bool) -> Result<(), Problem> {
-        let mut config = node.config().clone();
+        let mut config = node.clone();
         config.connect.extend(self.addresses.iter().cloned());
         let mut progress = |doing: &str| {
             // If this fails, nobody reads the progress.

@@ -1,6 +1,6 @@
 //! The user's name, key and devices, and the members of a room.
 
-use distchat_node::{AuthorId, Code, Config, StateChange};
+use distchat_node::{AuthorId, Code, Node, StateChange};
 
 use super::run::Run;
 use crate::execute::profile;
@@ -129,7 +129,7 @@ async fn own_name(node: &Client) -> Result<Option<String>, Problem> {
 async fn name_without_room(run: &Run) -> Result<Option<String>, Problem> {
     let node = run.node();
     // In any other profile, the profile's name serves as the user's.
-    let is_default_profile = node.profile() == Config::default().profile;
+    let is_default_profile = node.profile() == Node::builder().profile;
     if run.context.has_name || !is_default_profile {
         return Ok(None);
     }

@@ -269,8 +269,11 @@ pub(super) async fn stored(run: &mut Run) -> Result<RoomName, Problem> {
     if run.policy().keeps_rooms_open || is_stored(&run.node(), &name).await? {
         return Ok(name);
     }
-    let message = format!("this profile has no room {name}: `distchat rooms` lists its rooms");
-    Err(Problem::new(Code::NoSuchRoom, message))
+    Err(no_such_room(&name))
+}
+
+pub(super) fn no_such_room(name: &RoomName) -> Problem {
+    Problem::new(Code::NoSuchRoom, format!("this profile has no room {name}: `distchat rooms` lists its rooms"))
 }
 
 /// Opens the current room, which must be stored. This is only a visit: what a user only reads does not stay in their chats.

@@ -6,7 +6,7 @@
 use std::fs;
 use std::path::Path;
 
-use distchat_node::{AuthorId, Config, Team};
+use distchat_node::{AuthorId, Node, Team};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use tokio::task::spawn_blocking;
@@ -128,7 +128,7 @@ fn lost_files_warning(old: &Client, team: &Team, at_risk: &[files::FileAtRisk]) 
 pub fn profile_options(directory: &Path) -> Option<String> {
     let name = directory.file_name()?.to_str()?;
     let data_dir = std::path::absolute(directory.parent()?).ok()?;
-    let default_profile = Config::default().directory().ok().flatten();
+    let default_profile = Node::builder().directory().ok().flatten();
     let is_default_place = default_profile.is_some_and(|profile| profile.parent() == Some(data_dir.as_path()));
     if is_default_place {
         return Some(format!("--name {name}"));

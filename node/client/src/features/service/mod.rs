@@ -26,7 +26,7 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use distchat_node::{Code, Config};
+use distchat_node::{Builder, Code};
 use serde::Serialize;
 
 use self::entry::LoginEntry;
@@ -80,7 +80,7 @@ pub struct Status {
 
 impl Service {
     /// Each option has the form `--key=value`.
-    pub fn new(config: &Config, options: Vec<String>, is_background: bool) -> Result<Self, Problem> {
+    pub fn new(config: &Builder, options: Vec<String>, is_background: bool) -> Result<Self, Problem> {
         let why = "with --memory, nothing could find the program again: use `distchat web --memory` instead";
         let profile = config.directory().map_err(OpenError::from)?.ok_or_else(|| Problem::usage(why.to_owned()))?;
         let profile = std::path::absolute(&profile).map_err(unusable(&profile))?;

@@ -43,12 +43,11 @@ impl ServedPage {
     }
 
     /// Returns a URL that signs in once, since other users can read a browser's command line.
-    /// Returns `None` if an older release serves the page, which has no such URLs.
-    pub fn ticket_url(&mut self) -> Result<Option<String>, Problem> {
+    pub fn ticket_url(&mut self) -> Result<String, Problem> {
         let began = Instant::now();
         loop {
             let error = match self.ask_for_ticket() {
-                Ok(ticket) => return Ok(ticket.map(|ticket| format!("{}?token={ticket}", self.url()))),
+                Ok(ticket) => return Ok(format!("{}?token={ticket}", self.url())),
                 Err(error) => error,
             };
             // A server that has just begun has not saved its port yet, so read `web.json` again.
@@ -62,7 +61,7 @@ impl ServedPage {
         }
     }
 
-    fn ask_for_ticket(&self) -> io::Result<Option<String>> {
+    fn ask_for_ticket(&self) -> io::Result<String> {
         let host = self.address;
         let token = self.token.expose();
         let mut response = String::new();
@@ -73,8 +72,7 @@ impl ServedPage {
         let status = response.split(' ').nth(1);
         let body = response.split_once("\r\n\r\n").map(|(_, body)| body);
         match (status, body) {
-            (Some("200"), Some(ticket)) => Ok(Some(ticket.to_owned())),
-            (Some("404" | "405"), Some(_)) => Ok(None),
+            (Some("200"), Some(ticket)) => Ok(ticket.to_owned()),
             _ => Err(io::Error::other(response.lines().next().unwrap_or("no response"))),
         }
     }

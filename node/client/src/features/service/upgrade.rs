@@ -2,7 +2,7 @@
 //!
 //! Only [`Service::install`] chooses an older copy. Whatever is not async here blocks.
 
-use distchat_node::Config;
+use distchat_node::Builder;
 
 use super::folder::{Launch, RunOutcome};
 use super::version::Version;
@@ -31,7 +31,7 @@ pub fn start_newest(service: &Service) -> Result<Started, Problem> {
 }
 
 /// Returns a warning if an older release keeps the profile online. Only the user may end a chat or daemon.
-pub async fn older_holder(config: &Config) -> Option<String> {
+pub async fn older_holder(config: &Builder) -> Option<String> {
     let (version, process) = running_version(config).await?;
     holder_warning(&version, process)
 }

@@ -142,7 +142,7 @@ pub fn needs_decision(update: &Update) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use distchat_node::{Config, GuestId, Post, StateChange};
+    use distchat_node::{GuestId, Node, Post, StateChange};
     use distchat_samples::room_name;
 
     use super::*;
@@ -163,7 +163,7 @@ mod tests {
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     async fn count_follows_new_lines_and_the_reading_position() {
-        let config = Config { memory: true, offline: true, ..Config::default() };
+        let config = Node::builder().memory(true).offline(true);
         let node = Client::start(config, FrontEnd::Chat).await.unwrap();
         let mut events = node.events().await;
         let room = node.open_room(&room_name("general")).await.unwrap();

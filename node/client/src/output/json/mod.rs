@@ -1,7 +1,7 @@
 //! Formats reports as JSON for programs, one object a line.
 
 use distchat_node::{
-    AuthorId, BotName, Concern, Counters, Fingerprint, FingerprintInfo, Imported, Key, Line, Member, MessageId,
+    AuthorId, BotName, Code, Concern, Counters, Fingerprint, FingerprintInfo, Imported, Key, Line, Member, MessageId,
     Multiaddr, NotifyLevel, Page, PeerInfo, Person, Reaction, Remembered, Revision, RoomInfo, RoomName, RoomState,
     RoomTopic, Update,
 };
@@ -188,7 +188,7 @@ enum Object<'a> {
         state: &'static str,
     },
     Error {
-        code: &'a str,
+        code: Code,
         message: &'a str,
     },
 }
@@ -329,8 +329,7 @@ fn encode(object: &impl Serialize) -> OutputLine {
 /// Returns the line for a problem that ends the program.
 pub fn error_line(problem: &Problem) -> String {
     let message = &secret::hide(&problem.message);
-    let (OutputLine::Data(line) | OutputLine::Notice(line)) =
-        encode(&Object::Error { code: problem.code.as_str(), message });
+    let (OutputLine::Data(line) | OutputLine::Notice(line)) = encode(&Object::Error { code: problem.code, message });
     line + "\n"
 }
 
@@ -450,7 +449,7 @@ pub(crate) fn render(report: &Report) -> Vec<OutputLine> {
         Report::Notice(text) => return vec![notice(text)],
         // `/trace` is refused where the output is JSON.
         Report::Trace { .. } => return Vec::new(),
-        Report::Error { code, message } => Object::Error { code: code.as_str(), message },
+        Report::Error { code, message } => Object::Error { code: *code, message },
     };
     vec![encode(&object)]
 }
@@ -491,12 +490,14 @@ fn render_event(event: &Update) -> Option<OutputLine> {
         Update::Synced { ref room, peer_id, received, sent, fingerprint } => {
             Object::Synced { room, peer_id: peer_id.to_string(), received, sent, fingerprint }
         }
-        Update::ClockOff { offset_ms } => Object::Error { code: "clock-off", message: &report::clock_off(offset_ms) },
-        Update::Forked { ref room, author } => {
-            Object::Error { code: "forked", message: &report::forked(room, &author.to_string()) }
+        Update::ClockOff { offset_ms } => {
+            Object::Error { code: Code::ClockOff, message: &report::clock_off(offset_ms) }
         }
-        Update::Lagged { missed } => Object::Error { code: "lagged", message: &report::lagged(missed) },
-        Update::Warning { ref code, ref message } => Object::Error { code, message },
+        Update::Forked { ref room, author } => {
+            Object::Error { code: Code::Forked, message: &report::forked(room, &author.to_string()) }
+        }
+        Update::Lagged { missed } => Object::Error { code: Code::Lagged, message: &report::lagged(missed) },
+        Update::Warning { code, ref message } => Object::Error { code, message },
         // Names, reactions and topics are for programs that ask for them: see `optional`.
         _ => return None,
     };

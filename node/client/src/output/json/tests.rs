@@ -64,8 +64,8 @@ fn events_have_the_documented_fields() {
                    "fingerprint": hex}),
     );
     check(
-        Report::Event(Update::Warning { code: "mdns".into(), message: "off".to_owned() }),
-        json!({"event": "error", "code": "mdns", "message": "off"}),
+        Report::Event(Update::Warning { code: Code::MdnsOff, message: "off".to_owned() }),
+        json!({"event": "error", "code": "mdns-off", "message": "off"}),
     );
     for (event, code) in [
         (Update::ClockOff { offset_ms: -40_000 }, "clock-off"),

@@ -11,7 +11,7 @@ mod usage;
 use std::collections::{BTreeSet, HashMap};
 
 use distchat_node::{
-    AuthorId, ByteSize, Counters, FarPeer, Found, Imported, Key, Line, Member, Page, PeerId, PeerInfo, Revision,
+    AuthorId, ByteSize, Code, Counters, FarPeer, Found, Imported, Key, Line, Member, Page, PeerId, PeerInfo, Revision,
     RoomName, RoomState, Trace, Update,
 };
 
@@ -427,7 +427,7 @@ impl TextView {
             Update::Forked { room, author } => lines.push(notice(&report::forked(room, &self.who(*author)))),
             Update::Lagged { missed } => lines.push(error(&report::lagged(*missed))),
             // That a relay works again comes as a warning, but is no error.
-            Update::Warning { code, message } if code == "relay-back" => lines.push(notice(message)),
+            Update::Warning { code: Code::RelayBack, message } => lines.push(notice(message)),
             Update::Warning { message, .. } => lines.push(error(message)),
             // A new name appears with the author's next message.
             _ => {}

@@ -78,7 +78,7 @@ fn all_output_is_escaped() {
     for given in [
         Report::Error { code: distchat_node::Code::Failed, message: nasty.to_owned() },
         Report::Notice(nasty.to_owned()),
-        Report::Event(Update::Warning { code: "x".into(), message: nasty.to_owned() }),
+        Report::Event(Update::Warning { code: Code::MdnsOff, message: nasty.to_owned() }),
     ] {
         let lines = shown(&mut view, given);
         assert!(lines.len() == 1 && lines[0].ends_with(safe), "{lines:?}");
@@ -227,7 +227,7 @@ fn errors_are_shown() {
     for (event, expect) in [
         (Update::Lagged { missed: 7 }, "7 events"),
         (Update::ClockOff { offset_ms: -3_600_000 }, "60 minutes"),
-        (Update::Warning { code: "mdns".into(), message: "mDNS is off".to_owned() }, "mDNS is off"),
+        (Update::Warning { code: Code::MdnsOff, message: "mDNS is off".to_owned() }, "mDNS is off"),
     ] {
         let lines = shown(&mut view, Report::Event(event));
         assert!(lines[0].starts_with("| * error: ") && lines[0].contains(expect), "{lines:?}");

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use distchat_node::{Change, Code, Config, Page, Post, RoomName, RoomState};
+use distchat_node::{Change, Code, Page, Post, RoomName, RoomState};
 use serde_json::json;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::task::JoinHandle;
@@ -15,7 +15,7 @@ use crate::rpc::wire::WireEvent;
 const LONG: Duration = Duration::from_secs(60);
 
 async fn node() -> Node {
-    Node::start(Config { memory: true, offline: true, ..Config::default() }).await.unwrap()
+    Node::builder().memory(true).offline(true).start().await.unwrap()
 }
 
 fn name(name: &str) -> RoomName {

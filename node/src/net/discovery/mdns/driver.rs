@@ -36,6 +36,7 @@ use super::{
     wire::MAX_PACKET,
 };
 use crate::{
+    model::error::Code,
     net::{
         NetEvent,
         address::{dialable, ip},
@@ -84,10 +85,10 @@ impl MdnsContext {
             "other computers on this network cannot be found automatically ({why}): give their addresses with \
                  --connect"
         );
-        self.report("mdns-off", message);
+        self.report(Code::MdnsOff, message);
     }
 
-    fn report(&self, code: &'static str, message: String) {
+    fn report(&self, code: Code, message: String) {
         if self.events.try_send(NetEvent::Warning { code, message }).is_err() {
             self.counting.events_dropped.add();
         }
@@ -337,7 +338,7 @@ impl Driver {
                 "computers on the network {interface} may not find this one (mDNS cannot send: {error}): run \
                  `distchat doctor`"
             );
-            self.context.report("mdns-unsent", message);
+            self.context.report(Code::MdnsUnsent, message);
         }
     }
 }

@@ -32,6 +32,7 @@ use libp2p::{
 
 use super::{dial, file_queue::FileQueue};
 use crate::{
+    model::error::Code,
     model::private::relay::{CLOCK_TOLERANCE_MS, Nat, RelayState, clock_warning},
     net::{
         address::{dialable, ip, tcp},
@@ -526,7 +527,7 @@ impl RelayLink {
         }
         let was_reported_down = self.warned.take().is_some();
         if was_reported_down {
-            io.out.warn("relay-back", format!("the relay {} is back", self.place()));
+            io.out.warn(Code::RelayBack, format!("the relay {} is back", self.place()));
         }
         if is_fresh && let Some(time) = news.time {
             self.compare_clocks(io, time);
@@ -541,7 +542,7 @@ impl RelayLink {
         let offset_ms = relay_ms.wrapping_sub(now_ms()).cast_signed();
         let is_off = offset_ms.unsigned_abs() > CLOCK_TOLERANCE_MS;
         if is_off && !self.warned_of_clock {
-            io.out.warn("relay-clock", clock_warning(&self.place(), offset_ms));
+            io.out.warn(Code::RelayClock, clock_warning(&self.place(), offset_ms));
         }
         self.warned_of_clock = is_off;
         self.status.clock_offset_ms = is_off.then_some(offset_ms);
@@ -554,7 +555,7 @@ impl RelayLink {
         }
         let problem = format!("the relay {} refuses: {}", self.place(), Refusal::Circuits);
         if self.status.problem.is_none() {
-            io.out.warn("relay-refused", problem.clone());
+            io.out.warn(Code::RelayRefused, problem.clone());
         }
         self.status.problem = Some(problem);
     }
@@ -583,8 +584,8 @@ impl RelayLink {
     fn fail(&mut self, io: &mut LinkIo<'_>, state: RelayState, why: &str) {
         let problem = format!("the relay {} {why}", self.place());
         let (code, pause) = match state {
-            RelayState::Unreachable => ("relay-unreachable", self.pause),
-            _ => ("relay-refused", REFUSED_PAUSE),
+            RelayState::Unreachable => (Code::RelayUnreachable, self.pause),
+            _ => (Code::RelayRefused, REFUSED_PAUSE),
         };
         if self.warned != Some(state) {
             self.warned = Some(state);

@@ -23,6 +23,7 @@ use crate::{
         },
     },
     files::FetchedRosters,
+    model::error::Code,
     model::{error::RoomError, private::relay::RelayState, team::JoinProgress, update::EventHub},
     net::{
         Network,
@@ -189,14 +190,14 @@ impl RosterMail {
                 let failure = mailbox.exchange(&mut progress, is_urgent).await.err();
                 self.asked.send_if_modified(|asked| asked.insert(team.id()));
                 if progress.is_overdue && !was_overdue {
-                    self.events.warn("team-waiting", format!("{}: {}", team.alias, JoinProgress::Overdue));
+                    self.events.warn(Code::TeamWaiting, format!("{}: {}", team.alias, JoinProgress::Overdue));
                 }
                 if failure != progress.failure
                     && let Some(failure) = &failure
                     && failure.is_news()
                 {
                     let message = format!("changes of the team {} wait for its relay: {failure}", team.alias);
-                    self.events.warn("relay-mail", message);
+                    self.events.warn(Code::RelayMail, message);
                 }
                 progress_by_team.insert(team.id(), RosterProgress { failure, ..progress });
             }

@@ -39,6 +39,7 @@ use crate::{
         rooms::RoomEntry,
     },
     files::{FileService, MailRound},
+    model::error::Code,
     model::{
         event::RoomState,
         private::{gap::Checkpoint, relay::MAX_RELAYS},
@@ -315,7 +316,7 @@ impl MailRounds {
         self.progress.send_replace(new_progress);
         self.files.note_round(MailRound { rosters: self.rosters.fetched(), refusals });
         for warning in warnings {
-            self.events.warn("relay-mail", warning);
+            self.events.warn(Code::RelayMail, warning);
         }
         let mut has_former_failed = false;
         for former in self.former() {
@@ -373,7 +374,7 @@ impl MailRounds {
             let place = address.place();
             let remedy = format!("send the members elsewhere the new invitation (`invite {}`)", entry.alias);
             let message = format!("{place} does not answer, so nobody is asked through it: {remedy}");
-            self.events.warn("host-changed", message);
+            self.events.warn(Code::HostChanged, message);
         } else {
             // A relay has only one link, so a silent old host must make way for the new one.
             if former.is_old_host() && link.is_down {
@@ -403,7 +404,7 @@ impl MailRounds {
         for FormerRelay { room, address } in self.former().into_iter().filter(FormerRelay::is_old_host) {
             let remedy = format!("stay online, or send the members the new invitation (`invite {}`)", room.alias);
             let message = format!("nobody has been asked through {} yet: {remedy}", address.place());
-            self.events.warn("host-changed", message);
+            self.events.warn(Code::HostChanged, message);
         }
     }
 

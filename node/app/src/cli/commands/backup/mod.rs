@@ -17,7 +17,7 @@ use distchat_client::base::stdio::output::OutputClosed;
 use distchat_client::base::system::signals::Signals;
 use distchat_client::model::report::Report;
 use distchat_client::output::printer::Printer;
-use distchat_node::Config;
+use distchat_node::Builder;
 use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::{restore::Restore, save::Backup};
@@ -39,7 +39,7 @@ pub(crate) struct BackupJob {
 impl BackupJob {
     /// Runs a command, and prints its reports. After one signal the command may clean up; a second ends it at once.
     pub(crate) async fn run(
-        config: Config,
+        config: Builder,
         mut printer: Printer,
         mut signals: Signals,
         command: impl AsyncFnOnce(Self, &mut Vec<Report>) -> Result<(), Problem>,

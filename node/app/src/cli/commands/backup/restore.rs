@@ -10,7 +10,7 @@ use distchat_client::features::backup::record::BackupRecord;
 use distchat_client::model::report::{BackupReport, Report};
 use distchat_client::rpc::{HistoryProblem, Problem, Step};
 use distchat_node::durable::sync_name;
-use distchat_node::{AuthorId, Code, Config, Node};
+use distchat_node::{AuthorId, Code, Node};
 use tokio::task::block_in_place;
 
 use super::archive::{self, Label, UnpackError};
@@ -226,9 +226,8 @@ struct TrialResult {
 async fn verify(job: &BackupJob, scratch: &Path) -> Result<TrialResult, Problem> {
     let with_final_path =
         |text: String| text.replace(&*scratch.join(TRIAL).to_string_lossy(), &job.directory.to_string_lossy());
-    let config =
-        Config { profile: TRIAL.to_owned(), data_dir: Some(scratch.to_owned()), offline: true, ..Config::default() };
-    let node = Node::start(config).await.map_err(|error| Problem {
+    let config = Node::builder().profile(TRIAL).data_dir(scratch).offline(true);
+    let node = config.start().await.map_err(|error| Problem {
         message: format!(
             "nothing was restored, because the profile would not open: {}",
             with_final_path(error.for_command_line())

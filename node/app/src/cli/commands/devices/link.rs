@@ -10,7 +10,7 @@ use distchat_client::features::devices::report::DeviceReport;
 use distchat_client::model::question::{self, Question};
 use distchat_client::model::report::Report;
 use distchat_client::rpc::{Client, Problem};
-use distchat_node::{Builder, Code, Config, DeviceError, LinkCode, LinkState, Linked};
+use distchat_node::{Builder, Code, DeviceError, LinkCode, LinkState, Linked};
 use tokio::time::sleep;
 
 use super::aside::{Aside, SetAsideConsent};
@@ -53,7 +53,7 @@ impl Link {
     /// Does what must be done before the profile's node starts: with a code, gets the key.
     pub(in crate::cli) async fn fetch_key(
         &mut self,
-        config: Config,
+        config: Builder,
         context: &NodelessContext<'_>,
     ) -> Result<(), Problem> {
         let diagnostics = context.diagnostics;
@@ -66,7 +66,7 @@ impl Link {
         let asking = |name: &str| {
             diagnostics.say(&format!("* now confirm on your other device that {} is yours", visible(name)))
         };
-        let link = || Box::pin(Builder::from(config.clone()).link(&code, self.timeout, asking));
+        let link = || Box::pin(config.clone().link(&code, self.timeout, asking));
         self.linked = Some(match link().await {
             // The profile has been used, or is running. Try again once it is out of the way.
             Err(obstacle @ (DeviceError::Used(_) | DeviceError::Start(Code::InUse, _))) => {

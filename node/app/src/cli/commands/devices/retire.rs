@@ -23,7 +23,7 @@ use distchat_client::model::question::{Consent, Question};
 use distchat_client::model::report::Report;
 use distchat_client::rpc::{Client, FrontEnd, Problem};
 use distchat_node::{
-    AuthorId, Builder, Code, Config, DeviceError, Exclusion, Member, Move, Node, Person, RoomName, Secret, Timestamp,
+    AuthorId, Builder, Code, DeviceError, Exclusion, Member, Move, Node, Person, RoomName, Secret, Timestamp,
 };
 use futures::future::join_all;
 use tokio::task::block_in_place;
@@ -65,18 +65,18 @@ enum TeamsOutcome {
     GivenUp,
 }
 
-fn with_profile(config: &Config, profile: String) -> Config {
-    Config { profile, ..config.clone() }
+fn with_profile(config: &Builder, profile: String) -> Builder {
+    config.clone().profile(profile)
 }
 
-pub(super) fn profile_directory(config: &Config) -> Result<PathBuf, Problem> {
+pub(super) fn profile_directory(config: &Builder) -> Result<PathBuf, Problem> {
     Ok(config.directory().map_err(DeviceError::from)?.ok_or(DeviceError::InMemory)?)
 }
 
 impl Retire {
     /// Carries out the four steps. `context` comes with the profile's node, started offline, and is given other nodes on the way.
     pub(in crate::cli::commands) async fn run(&self, context: &mut Context) -> Result<(), Problem> {
-        let config = crate::cli::config(&context.args);
+        let config = crate::cli::builder(&context.args);
         let directory = profile_directory(&config)?;
         if let Some(process) = context.client.attached_to() {
             let message = format!("profile `{}` is in use by process {process}: stop that first", config.profile);
@@ -159,7 +159,7 @@ impl Retire {
     async fn swap_in_new_key(
         &self,
         context: &mut Context,
-        config: &Config,
+        config: &Builder,
         directory: &Path,
     ) -> Result<(Retiring, bool), Problem> {
         let next = with_profile(config, format!("{}.next", config.profile));
@@ -255,13 +255,11 @@ impl Retire {
     async fn make_new_profile(
         &self,
         context: &mut Context,
-        config: &Config,
-        next: &Config,
+        config: &Builder,
+        next: &Builder,
     ) -> Result<(AuthorId, Vec<PendingRoom>), Problem> {
-        let envelopes = !context.args.no_envelopes;
-        let offline = async |config: &Config| -> Result<Node, DeviceError> {
-            Ok(Builder::from(config.clone()).offline(true).conversations(true).envelopes(envelopes).start().await?)
-        };
+        let offline =
+            async |config: &Builder| -> Result<Node, DeviceError> { Ok(config.clone().offline(true).start().await?) };
         let old = offline(config).await?;
         let new = offline(next).await?;
         let mut notices = old.subscribe_to_notices();
@@ -278,7 +276,7 @@ impl Retire {
         // Pass on the old node's warnings, except the expected one about this retirement.
         while let Some(update) = notices.next().await {
             if let distchat_node::Update::Warning { code, .. } = &update
-                && code != "key-retired"
+                && *code != Code::KeyRetired
             {
                 context.say_if_read(&Report::Event(update)).await?;
             }

@@ -9,7 +9,7 @@ use distchat_client::features::devices::old_key;
 use distchat_client::features::private::report::person;
 use distchat_client::features::team::sync;
 use distchat_client::model::question::{Consent, Question};
-use distchat_node::{AuthorId, Builder, Config, DeviceError, OutdatedTeam, Role};
+use distchat_node::{AuthorId, Builder, DeviceError, OutdatedTeam, Role};
 
 use crate::cli::commands::{Context, service};
 use distchat_client::rpc::Problem;
@@ -58,8 +58,8 @@ pub(super) async fn warn_admin(context: &mut Context) -> Result<(), Problem> {
 /// Shuts the old key's node down, and takes the key out of the teams that need not wait.
 pub(super) async fn retire(
     context: &mut Context,
-    old: Config,
-    new: Config,
+    old: Builder,
+    new: Builder,
     caution: Caution,
 ) -> Result<Unfinished, Problem> {
     let teams = context.client.teams().await?;
@@ -92,7 +92,8 @@ pub(super) async fn retire(
 
     // Leaving a team names the old key's last messages in each room, to mark them as genuine. But the disappearing ones
     // have moved to the new profile. Online, the old node would take its emptied rooms for complete, and name none of them.
-    let offline = async |config| Builder::from(config).offline(true).start().await.map_err(DeviceError::from);
+    let offline =
+        async |config: Builder| config.conversations(false).offline(true).start().await.map_err(DeviceError::from);
     let old = offline(old).await?;
     let new = offline(new).await?;
     let result = old.teams().retire_except(&new, &waiting).await;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use distchat_client::features::service::Service;
 use distchat_client::rpc::{Client, FrontEnd, Problem};
-use distchat_node::{AuthorId, Builder, DeviceError, LinkCode, Multiaddr};
+use distchat_node::{AuthorId, DeviceError, LinkCode, Multiaddr};
 use distchat_web::{LinkOrder, LinkProgress, Linking};
 use tokio::task::block_in_place;
 use tokio::time::{Instant, sleep};
@@ -113,7 +113,7 @@ impl PageLinker {
         self.page.report(LinkProgress::Searching);
         self.discard()?;
         let asking = |name: &str| self.page.report(LinkProgress::Asking { name: name.to_owned() });
-        let builder = Builder::from(cli::config(&self.args));
+        let builder = cli::builder(&self.args);
         let linked = Box::pin(builder.link(code, TIMEOUT, asking)).await.map_err(without_commands)?;
         if linked.author == self.present_author {
             self.discard()?;

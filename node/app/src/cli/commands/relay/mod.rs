@@ -16,7 +16,7 @@ use distchat_client::base::stdio::diagnostics::Diagnostics;
 use distchat_client::base::system::signals::Signals;
 use distchat_client::rpc::{Problem, exit};
 use distchat_node::relay::{self, RelayError};
-use distchat_node::{Code, Config, Multiaddr, RelayAddress};
+use distchat_node::{Builder, Code, Multiaddr, RelayAddress};
 use distchat_web::metrics::{Exporter, Families};
 use libp2p::multiaddr::Protocol;
 use serde_json::json;
@@ -73,7 +73,7 @@ impl Relay {
     /// Runs until a signal ends it. Of `options`, only the data directory and the addresses to listen on count.
     pub(in crate::cli) async fn run(
         &self,
-        options: &Config,
+        options: &Builder,
         json: bool,
         mut signals: Signals,
         diagnostics: &Diagnostics,
@@ -139,7 +139,7 @@ impl Relay {
 
     /// A signal does not cut this short, so that it either finishes or goes back.
     #[cfg(target_os = "linux")]
-    async fn install_service(&self, options: &Config, json: bool, diagnostics: &Diagnostics) -> Result<(), Problem> {
+    async fn install_service(&self, options: &Builder, json: bool, diagnostics: &Diagnostics) -> Result<(), Problem> {
         let options = options.clone();
         let installed = blocking(move || install::run(&options)).await?;
         self.print(&installed.address, None, json)?;
@@ -151,7 +151,12 @@ impl Relay {
     }
 
     #[cfg(not(target_os = "linux"))]
-    async fn install_service(&self, _options: &Config, _json: bool, _diagnostics: &Diagnostics) -> Result<(), Problem> {
+    async fn install_service(
+        &self,
+        _options: &Builder,
+        _json: bool,
+        _diagnostics: &Diagnostics,
+    ) -> Result<(), Problem> {
         Err(no_systemd())
     }
 
@@ -222,7 +227,7 @@ fn reach(place: &str) -> String {
     format!("only {scope} can reach {place}: for others, give --public its public name or IP address")
 }
 
-fn directory(options: &Config) -> Result<PathBuf, Problem> {
+fn directory(options: &Builder) -> Result<PathBuf, Problem> {
     match options.directory() {
         Ok(Some(profile)) => Ok(profile.with_file_name(DIRECTORY)),
         Ok(None) => Err(Problem::usage("a relay keeps its key and its mailbox on disk: leave out --memory".to_owned())),

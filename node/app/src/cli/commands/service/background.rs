@@ -14,7 +14,7 @@ use distchat_client::rpc::Problem;
 pub(in crate::cli) fn run(args: &Args) -> Option<Result<(), Problem>> {
     let Some(Verb::Service(command)) = &args.verb else { return None };
     let is_background = true;
-    let service = || Service::new(&cli::config(args), Vec::new(), is_background);
+    let service = || Service::new(&cli::builder(args), Vec::new(), is_background);
     match command.action.as_ref()? {
         ServiceAction::Run(addresses) => Some(service().and_then(|service| run_now(&service, args, addresses))),
         ServiceAction::Login => Some(service().and_then(|service| log_in(&service, args))),

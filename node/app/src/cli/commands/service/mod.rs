@@ -94,7 +94,7 @@ impl<'a> NodelessContext<'a> {
             ServiceAction::Start(addresses) => kept::for_now(self.args, addresses.options()?)?,
             _ => Vec::new(),
         };
-        let config = cli::config(self.args);
+        let config = cli::builder(self.args);
         let is_background = false;
         let service = blocking(move || Ok(service::Service::new(&config, options, is_background))).await??;
         match action {
@@ -102,13 +102,13 @@ impl<'a> NodelessContext<'a> {
                 let installs = matches!(action, ServiceAction::Install(_));
                 // An installation replaces the background program, whatever its options are.
                 if !installs {
-                    check_running_node(&cli::config(self.args), &self.args.start_options(), &self.args.given_names())
+                    check_running_node(&cli::builder(self.args), &self.args.start_options(), &self.args.given_names())
                         .await?;
                 }
                 self.confirm_new_identity(&service).await?;
                 Box::pin(self.join_rooms(printer)).await?;
                 let started = Box::pin(self.start(&service, installs)).await?;
-                let older_release_warning = Box::pin(upgrade::older_holder(&cli::config(self.args))).await;
+                let older_release_warning = Box::pin(upgrade::older_holder(&cli::builder(self.args))).await;
                 // The browser comes first, because a warning may be a dialog, which waits for the user.
                 let shown = if opens_browser { self.open_browser(started.page).await } else { Ok(()) };
                 for warning in started.warning.into_iter().chain(older_release_warning) {
@@ -203,7 +203,7 @@ impl<'a> NodelessContext<'a> {
 
     async fn start(&self, service: &service::Service, installs: bool) -> Result<upgrade::Started, Problem> {
         let starts_anew = call_service(service, |service| !service.is_running() && service.page().is_none()).await?;
-        let uses_other_node = starts_anew && running_node(&cli::config(self.args)).await.is_some();
+        let uses_other_node = starts_anew && running_node(&cli::builder(self.args)).await.is_some();
         let started = if installs {
             let page = call_service(service, service::Service::install).await??;
             upgrade::Started { page, notice: None, warning: None }
@@ -247,13 +247,7 @@ impl<'a> NodelessContext<'a> {
 
     /// Opens the page, if possible with a *ticket*: a URL that signs the user in.
     async fn open_browser(&self, mut page: ServedPage) -> Result<(), Problem> {
-        let (ticket, plain) = blocking(move || Ok((page.ticket_url()?, page.url()))).await?;
-        if ticket.is_none() {
-            self.notice(
-                "an older `distchat web` serves the page: if you are not signed in, use the link that it has printed",
-            );
-        }
-        let url = ticket.unwrap_or(plain);
+        let url = blocking(move || page.ticket_url()).await?;
         let opened = tokio::time::timeout(OPENER_TIMEOUT, opener::open(url.clone())).await.unwrap_or(Ok(()));
         opened.map_err(|error| {
             Problem::unexpected(format!("the chat is running, but no browser could be opened ({error}): open {url}"))
@@ -272,7 +266,7 @@ impl<'a> NodelessContext<'a> {
 /// Returns a handle with which to look at the profile's background program, or to stop it. Blocks.
 pub(super) fn handle(args: &Args) -> Result<service::Service, Problem> {
     let is_background = false;
-    service::Service::new(&cli::config(args), Vec::new(), is_background)
+    service::Service::new(&cli::builder(args), Vec::new(), is_background)
 }
 
 /// Does blocking work on the service.

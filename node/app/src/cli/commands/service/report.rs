@@ -88,7 +88,7 @@ pub(in crate::cli) fn command_for(profile: &str, words: &str, args: &Args) -> St
 
 /// Whether a flag or a variable has chosen a profile that the icon does not open.
 pub(in crate::cli) fn is_second_profile(args: &Args) -> bool {
-    names_profile(args) && args.name != distchat_node::Config::default().profile
+    names_profile(args) && args.name != distchat_node::Node::builder().profile
 }
 
 fn names_profile(args: &Args) -> bool {

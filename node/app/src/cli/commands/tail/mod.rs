@@ -311,7 +311,7 @@ async fn follow(
             }
             // The node could not keep all updates from before this command subscribed. The room is read after each
             // subscription anyway, so only the notice is needed.
-            Notification::Update(Update::Warning { code, .. }) if code == "lagged" => {
+            Notification::Update(Update::Warning { code: Code::Lagged, .. }) => {
                 context.notice(MISSED_NOTICE.to_owned()).await?;
             }
             Notification::Gone => held_back = Some(Vec::new()),
@@ -333,7 +333,7 @@ async fn show_change(context: &mut Context, room: &Room, update: Update) -> Resu
             context.say(&Report::Revised { room: name, revision }).await
         }
         // If this process runs the node, `cli::show_warnings` has printed the warning already.
-        Update::Warning { code, message } if code == "team-removed" && context.client.attached_to().is_some() => {
+        Update::Warning { code, message } if code == Code::TeamRemoved && context.client.attached_to().is_some() => {
             context.notice(message).await
         }
         _ => Ok(()),
@@ -344,7 +344,7 @@ async fn show_change(context: &mut Context, room: &Room, update: Update) -> Resu
 mod tests {
     use distchat_node::Timestamp;
 
-    use distchat_node::Config;
+    use distchat_node::Node;
 
     use super::*;
     use distchat_client::rpc::{Client, FrontEnd};
@@ -398,7 +398,7 @@ mod tests {
 
     #[tokio::test]
     async fn resume_point_skips_future_dated_messages() {
-        let config = Config { memory: true, offline: true, ..Config::default() };
+        let config = Node::builder().memory(true).offline(true);
         let client = Client::start(config, FrontEnd::Command).await.unwrap();
         let room = client.open_room(&RoomName::parse("general").unwrap()).await.unwrap();
         assert_eq!(newest_before_now(&room, &[]).await.unwrap(), Key::MIN);

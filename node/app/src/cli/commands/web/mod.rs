@@ -200,7 +200,7 @@ impl Web {
 
     /// Returns the handle through which the page's settings turn on the start at login.
     async fn service(&self, context: &Context, addresses: Vec<String>) -> Result<Service, Problem> {
-        let config = cli::config(&context.args);
+        let config = cli::builder(&context.args);
         let options = kept::for_login(&context.args, addresses)?;
         let is_background = self.is_background;
         blocking(move || Ok(Service::new(&config, options, is_background))).await?

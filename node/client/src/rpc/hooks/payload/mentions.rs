@@ -171,8 +171,7 @@ pub(super) fn restore_code_and_links(message: &str) -> String {
         let Some(before) = piece.strip_suffix(SILENT_AT) else { return restored + piece };
         backticks += before.matches('`').count();
         at += before.len();
-        // The `@` is restored only if no receiver is notified: neither release 0.6, which finds code by counting backticks,
-        // nor this release.
+        // A quotation notifies nobody either, but only code gets its `@` back.
         let is_between_backticks = backticks % 2 == 1 && backticks < all_backticks;
         let is_code = is_between_backticks && !notifying.contains(&at);
         let is_link = links.iter().any(|link| link.contains(&at));

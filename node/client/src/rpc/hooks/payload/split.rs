@@ -19,7 +19,7 @@ pub fn split(bot: &BotName, text: &str, max: usize) -> Vec<String> {
         let (part, after) = cut(rest, space);
         let opening = match is_code {
             true => "\n```\n",
-            // Earlier releases see a marker only at the start of a line, so it must not follow the bot's name directly.
+            // A marker belongs at the start of a line, and not directly after the bot's name.
             false if starts_with_marker(part) => "\n",
             false => "",
         };

@@ -25,6 +25,7 @@ use self::{
 use super::{RosterMail, link_status, mail::MailError};
 use crate::{
     account::teams::mail,
+    model::error::Code,
     model::team::TeamStanding,
     net::relay::peer_id,
     node::{
@@ -215,7 +216,7 @@ impl DeviceMail {
         if !is_known {
             let place = relay.place();
             let warning = format!("direct messages for your other devices wait for the relay {place}: {failure}");
-            self.shared.events.warn("relay-mail", warning);
+            self.shared.events.warn(Code::RelayMail, warning);
         }
     }
 }

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use distchat_node::durable;
 use distchat_node::relay::{self, RelayError};
-use distchat_node::{Code, Config, Multiaddr, RelayAddress};
+use distchat_node::{Builder, Code, Multiaddr, RelayAddress};
 
 use super::options::Options;
 use super::system::{self, if_found, unusable};
@@ -24,7 +24,7 @@ const UNFINISHED_COPY: &str = "/var/lib/distchat-relay/.relay.part";
 const LAST_OPTIONS: &str = "last-options";
 
 /// Notes the options of the relay that has just started, for a later move.
-pub(in crate::cli) fn record_options(config: &Config) -> Result<(), Problem> {
+pub(in crate::cli) fn record_options(config: &Builder) -> Result<(), Problem> {
     let path = directory(config)?.join(LAST_OPTIONS);
     let text = Options::given(config)?.written_into("");
     system::write(&path, text.as_bytes(), 0o600).map_err(unusable(&path))
@@ -40,7 +40,7 @@ pub(super) struct HandRunRelay {
 
 impl HandRunRelay {
     /// Fails if it still runs, or if there are two.
-    pub(super) fn find(config: &Config) -> Result<Option<Self>, Problem> {
+    pub(super) fn find(config: &Builder) -> Result<Option<Self>, Problem> {
         let mut found: Option<Self> = None;
         for folder in folders_to_search(config)? {
             let Some(address) = address_in(&folder)? else { continue };
@@ -156,7 +156,7 @@ pub(super) fn address_in(folder: &Path) -> Result<Option<RelayAddress>, Problem>
 }
 
 /// Returns the folder of `--data-dir`, or else those of root and of the caller of sudo. The service's is left out.
-fn folders_to_search(config: &Config) -> Result<Vec<PathBuf>, Problem> {
+fn folders_to_search(config: &Builder) -> Result<Vec<PathBuf>, Problem> {
     let mut candidates = vec![directory(config)?];
     if config.data_dir.is_none()
         && let Ok(user) = std::env::var("SUDO_USER")

@@ -12,7 +12,7 @@ use std::fs::File;
 use std::path::Path;
 
 use distchat_node::relay;
-use distchat_node::{Config, RelayAddress};
+use distchat_node::{Builder, RelayAddress};
 
 use self::by_hand::HandRunRelay;
 pub(super) use self::by_hand::record_options;
@@ -30,7 +30,7 @@ pub(super) struct Installed {
 }
 
 /// Installs the service, or updates it, and waits until it listens.
-pub(super) fn run(config: &Config) -> Result<Installed, Problem> {
+pub(super) fn run(config: &Builder) -> Result<Installed, Problem> {
     let given = Options::given(config)?;
     system::check_systemd_and_root()?;
     let lock = File::create(LOCK).map_err(unusable(Path::new(LOCK)))?;
@@ -80,7 +80,7 @@ pub(super) fn run(config: &Config) -> Result<Installed, Problem> {
 }
 
 /// Returns the relay that must move to the service. `None` if the service keeps its own, or makes a new one.
-fn choose_relay(config: &Config, given: &Options, notices: &mut Vec<String>) -> Result<Option<HandRunRelay>, Problem> {
+fn choose_relay(config: &Builder, given: &Options, notices: &mut Vec<String>) -> Result<Option<HandRunRelay>, Problem> {
     let installed = by_hand::address_in(Path::new(unit::RELAY_FOLDER))?;
     match (HandRunRelay::find(config)?, installed) {
         (Some(found), None) => Ok(Some(found)),

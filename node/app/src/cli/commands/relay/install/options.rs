@@ -3,7 +3,7 @@
 use std::ffi::OsString;
 
 use clap::{ArgMatches, Args as _, Command};
-use distchat_node::{Config, Lifetime, Multiaddr};
+use distchat_node::{Builder, Lifetime, Multiaddr};
 
 use crate::cli::args::{self, EarlyExit};
 use crate::cli::commands::relay::{Relay, sockets};
@@ -18,7 +18,7 @@ pub(super) struct Options(Vec<String>);
 
 impl Options {
     /// Returns where to listen, and all options of `relay` that have a value, as they were typed.
-    pub(super) fn given(config: &Config) -> Result<Self, Problem> {
+    pub(super) fn given(config: &Builder) -> Result<Self, Problem> {
         let mut options = Self::listening_on(&config.listen)?;
         let line: Vec<OsString> = std::env::args_os().collect();
         let typed =
