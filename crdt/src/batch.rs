@@ -6,6 +6,9 @@ use crate::{AuthorId, Key, Message, author::AuthorLog};
 #[derive(Clone, Debug, Default)]
 pub struct Commit {
     /// New messages, in order of acceptance. One that was accepted because another vouched for it comes after that other.
+    ///
+    /// For each valid erasure among them, the store must also put its [stand-in](Message::stand_in) in the place of the
+    /// original. A stand-in whose key is new is listed here itself.
     pub messages: Vec<Message>,
     /// Keys that have become heads.
     pub heads_added: Vec<Key>,

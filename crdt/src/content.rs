@@ -1,6 +1,6 @@
 //! The content of message bodies, which depends on the message's kind.
 //!
-//! A replica never reads bodies: they are for people. A message whose body cannot be read is a message like any other.
+//! A replica reads only the bodies of erasures: the others are for people. A message whose body cannot be read is a message like any other.
 
 use crate::{KEY_LEN, Key};
 
@@ -37,6 +37,8 @@ pub mod kind {
     pub const RETIRED: u32 = 14;
     /// The body is a [`crate::relay::Via`]. It counts in the private room that it names, and beside an invitation to that.
     pub const VIA: u32 = 15;
+    /// The body is an earlier message of the same author without its text: see [`crate::Message::stand_in`].
+    pub const ERASURE: u32 = 21;
 }
 
 /// The parsed content of a message body. Texts are raw, so code that displays them must escape them.

@@ -9,8 +9,8 @@ use crate::RoomName;
 
 /// Returns the SHA-256 hash of the concatenated parts.
 ///
-/// Callers put a domain tag first, so that no two uses hash the same input. Only message ids have no tag: the first
-/// byte of a message (0x8a) differs from that of every tag.
+/// Callers put a domain tag first, so that no two uses hash the same input. Only a message, or its end from the
+/// body on, has no tag: its first byte (0x8a, or 0x40 to 0x59) differs from that of every tag.
 pub(crate) fn sha256(parts: &[&[u8]]) -> [u8; 32] {
     let mut hasher = Sha256::new();
     for part in parts {
@@ -137,6 +137,16 @@ fixed_bytes!(
     /// The secret without which a relay serves nobody.
     Token,
     15
+);
+fixed_bytes!(
+    /// The secret with which a depositor takes items back from a relay.
+    WithdrawalKey,
+    32
+);
+fixed_bytes!(
+    /// The hash of a [`WithdrawalKey`], which a relay keeps beside an item.
+    Lock,
+    32
 );
 fixed_bytes!(
     /// An author's id: an Ed25519 public key (RFC 8032). The bytes are not checked until a signature is verified with them.

@@ -8,6 +8,7 @@
 //! | `cli` | the program without a terminal: commands, options, lines and JSON |
 //! | `connecting` | nodes on a virtual LAN: how they meet, and what they do when the network fails |
 //! | `devices` | one person with several devices: linking, clones, retiring a key |
+//! | `erasure` | deleted and edited texts leave disks, relays and envelopes |
 //! | `files` | sharing and fetching files |
 //! | `hostile` | peers that break the rules |
 //! | `inbox` | notifications, and what is unread |
@@ -55,6 +56,7 @@ mod connecting;
 #[cfg(target_os = "linux")]
 mod devices;
 #[cfg(target_os = "linux")]
+mod erasure;
 mod files;
 #[cfg(target_os = "linux")]
 mod hostile;

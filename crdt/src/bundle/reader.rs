@@ -24,8 +24,6 @@ const CHUNK: usize = 64 * 1024;
 /// How many times the bytes read so far may go through a checksum. Beyond that, no more checksums are computed.
 /// Ordinary damage costs a factor of two, but a file crafted with frames within frames could cost thousands.
 const MAX_CHECKSUM_FACTOR: u64 = 16;
-/// The first bytes of every message, in CBOR: an array of ten, the version 1, and the length of the room's id.
-const MESSAGE_START: [u8; 4] = [0x8a, 0x01, 0x58, 0x20];
 /// How many bytes of messages may wait until their room is known. Further ones are lost.
 const MAX_ORPHAN_BYTES: usize = 8 * MAX_BUNDLE_CONTENT;
 
@@ -327,7 +325,7 @@ fn split(mut content: &[u8]) -> (Vec<Vec<u8>>, usize) {
 /// Returns everything that is a well-formed message. Signatures are not verified.
 fn salvage(mut bytes: &[u8]) -> Vec<Message> {
     let mut messages = Vec::new();
-    while let Some(at) = bytes.windows(MESSAGE_START.len()).position(|window| *window == MESSAGE_START) {
+    while let Some(at) = (0..bytes.len()).find(|at| Message::may_begin(&bytes[*at..])) {
         let begin = bytes.get(at..).unwrap_or_default();
         bytes = match Message::decode_first(begin) {
             Ok((message, rest)) => {

@@ -7,13 +7,27 @@ pub use self::{
     address::{RelayAddress, RelayAddressError},
     file::FileSecret,
 };
-pub use crate::id::{Tag, Token};
-use crate::{RoomId, RoomName, id::sha256, private::Invitation, sync::GossipKey};
+pub use crate::id::{Lock, Tag, Token, WithdrawalKey};
+use crate::{AuthorId, RoomId, RoomName, id::sha256, private::Invitation, sync::GossipKey};
 
 impl Tag {
     /// Returns what a relay calls a room. It cannot be linked to the room's topic, which strangers on a LAN see.
     pub fn of(room: &RoomId) -> Self {
         Self(sha256(&[b"distchat/1/tag\0", room.as_bytes()]))
+    }
+}
+
+impl WithdrawalKey {
+    /// Derives the key of an author's items of one day, counted from 1970, from the author's secret `seed`. In the mailbox of the
+    /// author's devices, each conversation has its own, by the `partner`.
+    pub fn derive(seed: &[u8; 32], tag: Tag, day: u64, partner: Option<AuthorId>) -> Self {
+        let partner = partner.as_ref().map_or(&[][..], |partner| &partner.0);
+        Self(sha256(&[b"distchat/1/withdrawal\0", seed, &tag.0, &day.to_be_bytes(), partner]))
+    }
+
+    /// Returns the lock that this key opens.
+    pub fn lock(&self) -> Lock {
+        Lock(sha256(&[b"distchat/1/lock\0", &self.0]))
     }
 }
 

@@ -17,35 +17,24 @@ pub(super) enum Authentic {
     InBatch { batch: SortedBatch, accepted: Vec<usize> },
 }
 
-/// How much of a merge was not authentic.
-#[derive(Default)]
-pub(super) struct Rejected {
-    pub(super) messages: usize,
-    pub(super) bytes: usize,
-}
-
-/// Separates the authentic candidates from the others. The candidates must ascend strictly.
-pub(super) fn separate(candidates: Vec<Message>, holes: &Holes, verifier: &dyn Verifier) -> (Authentic, Rejected) {
+/// Separates the authentic candidates from the others, which keep their order. The candidates must ascend strictly.
+pub(super) fn separate(candidates: Vec<Message>, holes: &Holes, verifier: &dyn Verifier) -> (Authentic, Vec<Message>) {
     if let [message] = &candidates[..] {
         let is_authentic = holes.is_vouched_for(message) || verifier.verify_all(&[message]);
         if is_authentic {
-            return (Authentic::Single(candidates), Rejected::default());
+            return (Authentic::Single(candidates), Vec::new());
         }
-        let rejected = Rejected { messages: 1, bytes: message.bytes().len() };
-        return (Authentic::Single(Vec::new()), rejected);
+        return (Authentic::Single(Vec::new()), candidates);
     }
 
     let batch = SortedBatch::new(candidates);
-    let accepted = judge(&batch, holes, verifier);
-    let candidates = batch.messages();
-    let all_bytes: usize = candidates.iter().map(|message| message.bytes().len()).sum();
-    let accepted_bytes: usize = accepted.iter().map(|at| candidates[*at].bytes().len()).sum();
-    let rejected = Rejected { messages: candidates.len() - accepted.len(), bytes: all_bytes - accepted_bytes };
+    let AcceptedCandidates { accepted, is_accepted } = judge(&batch, holes, verifier);
+    let verdicts = batch.messages().iter().zip(is_accepted);
+    let rejected = verdicts.filter(|(_, is_accepted)| !is_accepted).map(|(message, _)| message.clone()).collect();
     (Authentic::InBatch { batch, accepted }, rejected)
 }
 
-/// Returns the positions of the accepted candidates, in order of acceptance.
-fn judge(batch: &SortedBatch, holes: &Holes, verifier: &dyn Verifier) -> Vec<usize> {
+fn judge(batch: &SortedBatch, holes: &Holes, verifier: &dyn Verifier) -> AcceptedCandidates {
     let candidates = batch.messages();
     // For each candidate, the position of the one that it vouches for.
     let vouched: Vec<Option<usize>> = (0..candidates.len()).map(|at| batch.vouched_prev_of(at)).collect();
@@ -82,10 +71,11 @@ fn judge(batch: &SortedBatch, holes: &Holes, verifier: &dyn Verifier) -> Vec<usi
         next.retain(|at| !judged.is_accepted[*at]);
         to_check = next;
     }
-    judged.accepted
+    judged
 }
 
 struct AcceptedCandidates {
+    /// Their positions, in order of acceptance.
     accepted: Vec<usize>,
     is_accepted: Vec<bool>,
 }

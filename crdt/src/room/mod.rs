@@ -28,10 +28,15 @@
 //! Nothing else is accepted. Both conditions depend on bytes alone, so the accepted
 //! set is a function of the bytes received. A message that fails is forgotten, not remembered as bad: it may come again
 //! once another message vouches for it.
+//!
+//! # What is erased
+//! An author can erase the text of a message by a later one, an *erasure*. The message's key stays in the set, with a
+//! [stand-in](Message::stand_in) that has no text. So keys only grow, and texts only go.
 
 mod authenticity;
 mod batch;
 mod candidates;
+mod erasing;
 mod holes;
 mod insert;
 mod own;
@@ -88,7 +93,7 @@ pub struct Room {
 pub struct Merge {
     /// The changes, for the store. If they contain no messages, nothing has changed.
     pub commit: Commit,
-    /// How many messages were held already.
+    /// How many messages were held already, or are erased by others of the merge.
     pub duplicates: usize,
     /// How many messages have no valid signature and no accepted message that vouches for them. The peer that sent them
     /// is not to blame: it may hold a message that vouches for them.
@@ -117,13 +122,15 @@ impl Room {
     /// ones among these.
     pub fn merge(&mut self, mut messages: Vec<Message>) -> Merge {
         let foreign = candidates::remove_foreign(&mut messages, self.id);
-        let duplicates = candidates::remove_duplicates(&mut messages, &self.index);
-        let (authentic, rejected) = authenticity::separate(messages, &self.holes, self.verifier.as_ref());
+        let mut duplicates = candidates::remove_duplicates(&mut messages, &self.index);
+        let (authentic, mut rejected) = authenticity::separate(messages, &self.holes, self.verifier.as_ref());
 
         // A merge only ever adds to the set. That is why neither order nor repetition matters.
-        let commit = self.insert_all(authentic);
+        let mut commit = self.insert_all(authentic);
+        duplicates += self.add_stand_ins(&mut commit, &mut rejected);
 
-        Merge { commit, duplicates, foreign, unauthentic: rejected.messages, unauthentic_bytes: rejected.bytes }
+        let unauthentic_bytes = rejected.iter().map(|message| message.bytes().len()).sum();
+        Merge { commit, duplicates, foreign, unauthentic: rejected.len(), unauthentic_bytes }
     }
 
     /// Signs what this node's author says, and adds it to the room: one message for each kind and body in `said`.
@@ -138,16 +145,21 @@ impl Room {
         said: Vec<(u32, Vec<u8>)>,
     ) -> (Commit, Result<(), DecodeError>) {
         let mut commit = Commit::default();
+        let mut result = Ok(());
         for (kind, body) in said {
             let message = match self.sign(signer, clock, kind, body) {
                 Ok(message) => message,
-                Err(error) => return (commit, Err(error)),
+                Err(error) => {
+                    result = Err(error);
+                    break;
+                }
             };
             let derived_changes = self.insert_one(&message);
             commit.append_derived(derived_changes);
             commit.messages.push(message);
         }
-        (commit, Ok(()))
+        self.add_stand_ins(&mut commit, &mut Vec::new());
+        (commit, result)
     }
 
     /// Restores the room from what a store kept.

@@ -103,7 +103,7 @@ impl Session {
         }
         let short = Shortener { nonce: self.nonce() };
         let is_wanted = |key: &Key| answered.iter().any(|want| want.includes(key, short, self.upper));
-        let sizes = page.iter().map(|message| (message.key(), message.bytes().len()));
+        let sizes = page.iter().flat_map(|message| message.answered_keys().map(|key| (key, message.bytes().len())));
         // A message that the page repeats counts once.
         let known: BTreeMap<Key, usize> =
             sizes.filter(|(key, _)| room.index().contains(key) && is_wanted(key)).collect();

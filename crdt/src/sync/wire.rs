@@ -14,7 +14,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use crate::{AuthorId, Fingerprint, Key, Signature, Timestamp, Topic, id::deserialize_array, index::Prefix};
 
 /// The protocol name that peers negotiate.
-pub const SYNC_PROTOCOL: &str = "/distchat/sync/2";
+pub const SYNC_PROTOCOL: &str = "/distchat/sync/3";
 /// The longest page of messages in a frame, in bytes.
 pub const MAX_PAGE: usize = 1024 * 1024;
 /// The longest frame, in bytes: one page and its surrounding fields.

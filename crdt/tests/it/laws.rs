@@ -3,6 +3,7 @@
 //! - `merging`: the same messages make the same room in any order, repetition and batching; a room is restored from
 //!   what it committed; fingerprints are equal exactly when the sets are; branches converge
 //! - `authenticity`: the accepted set is the least fixpoint of signatures and vouching
+//! - `erasing`: only its author erases a text, in any order; equal fingerprints mean equal texts
 //! - `zip215`: how signatures are verified
 //! - `encoding`: a message has exactly one encoding, and any other bytes are another message or none
 //! - `malformed`: CBOR that is not well-formed or not deterministic by RFC 8949 is refused wherever it occurs
@@ -14,6 +15,7 @@ use proptest::test_runner::Config;
 
 mod authenticity;
 mod encoding;
+mod erasing;
 mod history;
 mod malformed;
 mod merging;

@@ -428,7 +428,9 @@ impl World {
         match event {
             PendingEvent::Input(input) => self.input(host, input),
             PendingEvent::Written(through, messages) => {
-                let written = messages.iter().map(|message| (message.key(), message.bytes().to_vec()));
+                let stand_ins: Vec<Message> = messages.iter().filter_map(Message::stand_in).collect();
+                let written =
+                    messages.iter().chain(&stand_ins).map(|message| (message.key(), message.bytes().to_vec()));
                 self.hosts[host].disk.extend(written);
                 self.input(host, Input::Committed { through });
             }

@@ -270,6 +270,16 @@ impl FileService {
         Ok(files.collect())
     }
 
+    /// Whether the manifest of a file with this content was erased, in any part of a room.
+    async fn is_erased(&self, slot: &Slot, content: ContentId) -> Result<bool, RoomError> {
+        let is_single_part = slot.access.lineage.is_plain() || slot.access.period.is_some();
+        if is_single_part {
+            return Ok(slot.store.is_file_erased(slot.number, content).await?);
+        }
+        let horizon = Clocks::default().read(self.shared.now()).horizon;
+        Ok(Span::of(slot, &self.shared, horizon).await?.is_file_erased(content).await?)
+    }
+
     /// Returns a verified range. If the copy is damaged there, fails, and asks [`reconcile`] to repair it.
     async fn read(
         self: &Arc<Self>,

@@ -94,8 +94,8 @@ async fn review(service: &Arc<FileService>, slot: &Arc<Slot>, id: CopyId) -> Res
         files.retain(|stored| stored.file.author == service.shared.signer.author());
     }
 
-    // A copy without any manifest is kept: a damaged history gets its messages back from peers.
-    if files.is_empty() {
+    // A copy whose manifest is merely missing is kept: a damaged history gets its messages back from peers.
+    if files.is_empty() && !service.is_erased(slot, id.content).await? {
         return Ok(());
     }
     files.retain(|stored| !stored.is_deleted);

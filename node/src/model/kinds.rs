@@ -66,6 +66,7 @@ pub(crate) const KINDS: &[(u32, KindRole)] = &[
     (TITLE, KindRole::Title),
     (HIDE, KindRole::Hide),
     (ADDED, KindRole::Added),
+    (kind::ERASURE, KindRole::Erasure),
 ];
 
 /// What the messages of a kind are for.
@@ -79,6 +80,8 @@ pub(crate) enum KindRole {
     Edit,
     /// Takes back its target, which must be a line of the same author.
     Retraction,
+    /// Takes away the text of an earlier message. The edit or retraction that it comes with tells users.
+    Erasure,
     /// Adds something to its target, which may be anybody's line. The function folds all such messages into that line.
     Annotation(fn(&mut Line, &[Annotation])),
     /// Hides its target, which may be anybody's line, or shows it again. It is no `Annotation`, because it counts only
@@ -177,9 +180,10 @@ pub(crate) fn non_empty_bytes(text: &str) -> Result<Vec<u8>, RoomError> {
     if text.is_empty() { Err(RoomError::Empty) } else { Ok(text.as_bytes().to_vec()) }
 }
 
-/// Reads the body of a line, and what it quotes.
+/// Reads the body of a line, and what it quotes. An erased line has no text, and counts as deleted unless it has an edit.
 pub(crate) fn decode(kind: u32, key: Key, author: AuthorId, body: &[u8]) -> (Body, Option<Quote>) {
     let decoded = match KindRole::of(kind) {
+        KindRole::Line(_) if body.is_empty() => Some((Body::Deleted { action: kind == kind::ACTION }, None)),
         KindRole::Line(read) => read(key, author, body).map(|body| (body, None)),
         KindRole::Reply => reply(body),
         _ => None,
@@ -190,7 +194,8 @@ pub(crate) fn decode(kind: u32, key: Key, author: AuthorId, body: &[u8]) -> (Bod
 fn reply(body: &[u8]) -> Option<(Body, Option<Quote>)> {
     let (target, rest) = body.split_first_chunk::<KEY_LEN>()?;
     let quote = Quote { key: Key::from_bytes(target), line: None };
-    Some((Body::Text(text(rest)?), Some(quote)))
+    let body = if rest.is_empty() { Body::Deleted { action: false } } else { Body::Text(text(rest)?) };
+    Some((body, Some(quote)))
 }
 
 fn text(body: &[u8]) -> Option<String> {
@@ -213,6 +218,7 @@ pub(crate) fn fold_revision(line: &mut Line, Revision { key, text, deleted, .. }
     }
     match &mut line.body {
         Body::Action(old) => old.clone_from(text),
+        body @ Body::Deleted { action: true } => *body = Body::Action(text.clone()),
         Body::File(status) => status.file.caption.clone_from(text),
         body => *body = Body::Text(text.clone()),
     }
@@ -231,6 +237,9 @@ fn fold_pins(line: &mut Line, all: &[Annotation]) {
 }
 
 fn fold_reactions(line: &mut Line, all: &[Annotation]) {
+    if line.body.is_deleted() {
+        return;
+    }
     for Annotation { author, text, .. } in current_reactions(all) {
         match line.reactions.iter_mut().find(|same| same.emoji == *text) {
             Some(same) => same.authors.push(*author),

@@ -1,6 +1,7 @@
 //! Plain data: messages, events, errors, reports and limits.
 
 pub(crate) mod cursor;
+pub(crate) mod day;
 pub(crate) mod devices;
 pub(crate) mod error;
 pub(crate) mod event;

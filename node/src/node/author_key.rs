@@ -2,12 +2,16 @@
 
 use aws_lc_rs::signature::{Ed25519KeyPair, KeyPair};
 use distchat_crdt::{
-    AuthorId, RoomName, Signature, Signer, private::Conversation, relay::Tag, sync::GossipKey, team::TeamId,
+    AuthorId, RoomName, Signature, Signer,
+    private::Conversation,
+    relay::{Tag, WithdrawalKey},
+    sync::GossipKey,
+    team::TeamId,
 };
 
 use crate::{
     account::{Keys, names::SecretName},
-    model::secret::Secret,
+    model::{day::Day, secret::Secret},
 };
 
 /// Makes the same signatures as [`distchat_crdt::Keypair`], but faster: signing limits how fast one author can write.
@@ -36,6 +40,11 @@ impl AuthorKey {
     /// The tag and the key of the mailbox that the user's devices share at a team's relay.
     pub(super) fn device_mailbox(&self, team: TeamId) -> (Tag, GossipKey) {
         team.device_mailbox(&self.seed)
+    }
+
+    /// The key to this author's items of a day in a mailbox. `partner` names a conversation in that of the user's devices.
+    pub(super) fn withdrawal_key(&self, tag: Tag, day: Day, partner: Option<AuthorId>) -> WithdrawalKey {
+        WithdrawalKey::derive(&self.seed, tag, day.0, partner)
     }
 
     /// The secret key. It may be sent only to a device that the user has agreed to link.

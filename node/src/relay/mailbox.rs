@@ -7,7 +7,10 @@
 
 use std::{fs::OpenOptions, path::Path, sync::Arc};
 
-use distchat_crdt::{relay::Tag, sync::List};
+use distchat_crdt::{
+    relay::{Lock, Tag, WithdrawalKey},
+    sync::List,
+};
 use rusqlite::{Connection, ErrorCode, params};
 use tokio::{
     sync::{Mutex, watch},
@@ -22,7 +25,8 @@ use crate::{
 
 /// What an item counts for beside its bytes: its row and its entries in the indexes.
 const ITEM_OVERHEAD: u64 = 128;
-const VERSION: i64 = 1;
+const VERSION: i64 = 2;
+const FIRST_VERSION: i64 = 1;
 /// SQLite's `user_version` of a database without a schema.
 const NEW_DATABASE: i64 = 0;
 
@@ -53,6 +57,14 @@ END;
 PRAGMA user_version = 1;
 COMMIT;";
 
+/// Version 2 adds the lock by which an item can be withdrawn.
+const LOCKS: &str = "
+BEGIN;
+ALTER TABLE item ADD COLUMN lock BLOB;
+CREATE INDEX item_lock ON item (lock) WHERE lock IS NOT NULL;
+PRAGMA user_version = 2;
+COMMIT;";
+
 #[derive(Clone)]
 pub(super) struct Mailbox {
     /// Random. A node that sees another id knows that the mailbox was replaced, and that its positions mean nothing there.
@@ -76,7 +88,8 @@ impl Mailbox {
         let failed = |error| RelayError::storage(&path, explain(&error));
         let conn = Connection::open(&path).map_err(failed)?;
         match conn.pragma_query_value(None, "user_version", |row| row.get(0)).map_err(failed)? {
-            NEW_DATABASE => conn.execute_batch(&[SETTINGS, SCHEMA].concat()).map_err(failed)?,
+            NEW_DATABASE => conn.execute_batch(&[SETTINGS, SCHEMA, LOCKS].concat()).map_err(failed)?,
+            FIRST_VERSION => conn.execute_batch(&[SETTINGS, LOCKS].concat()).map_err(failed)?,
             VERSION => conn.execute_batch(SETTINGS).map_err(failed)?,
             _ => return Err(RelayError::storage(&path, "a newer release has written it")),
         }
@@ -137,7 +150,14 @@ impl Items {
     }
 
     /// Stores an item for `keep` seconds, or else for as long as the limits allow. The limits also cap `keep`.
-    pub(super) fn deposit(&self, now_ms: u64, tag: Tag, keep: Option<u32>, item: &[u8]) -> rusqlite::Result<Response> {
+    pub(super) fn deposit(
+        &self,
+        now_ms: u64,
+        tag: Tag,
+        keep: Option<u32>,
+        lock: Option<Lock>,
+        item: &[u8],
+    ) -> rusqlite::Result<Response> {
         let cost = item.len() as u64 + ITEM_OVERHEAD;
         if self.metrics.borrow().stored_bytes + cost > self.limits.stored {
             return Ok(Response::Refused(Refusal::Stored));
@@ -150,8 +170,8 @@ impl Items {
         let wanted_secs = u64::from(keep.unwrap_or(u32::MAX));
         let expires = now_ms / 1000 + self.limits.keep.as_secs().min(wanted_secs);
         let position = self.next_position(now_ms)?;
-        let row = params![position.cast_signed(), tag.0, expires.cast_signed(), item];
-        self.conn.prepare_cached("INSERT INTO item VALUES (?, ?, ?, ?)")?.execute(row)?;
+        let row = params![position.cast_signed(), tag.0, expires.cast_signed(), item, lock.map(|lock| lock.0)];
+        self.conn.prepare_cached("INSERT INTO item VALUES (?, ?, ?, ?, ?)")?.execute(row)?;
         self.update_metrics()?;
         Ok(Response::Deposited)
     }
@@ -178,8 +198,20 @@ impl Items {
         Ok(Response::Page { items: List::cut(items), last, more: false })
     }
 
+    /// Deletes a tag's items that the key opens, up to and including a position.
+    pub(super) fn withdraw(&self, tag: Tag, key: WithdrawalKey, through: u64) -> rusqlite::Result<Response> {
+        let through = i64::try_from(through).unwrap_or(i64::MAX);
+        let delete = "DELETE FROM item INDEXED BY item_lock WHERE lock = ? AND tag = ? AND position <= ?";
+        self.delete(delete, params![key.lock().0, tag.0, through])?;
+        Ok(Response::Withdrawn)
+    }
+
     pub(super) fn expire(&self, now_ms: u64) -> rusqlite::Result<()> {
-        let deleted = self.conn.execute("DELETE FROM item WHERE expires <= ?", [(now_ms / 1000).cast_signed()])?;
+        self.delete("DELETE FROM item WHERE expires <= ?", [(now_ms / 1000).cast_signed()])
+    }
+
+    fn delete(&self, statement: &str, params: impl rusqlite::Params) -> rusqlite::Result<()> {
+        let deleted = self.conn.execute(statement, params)?;
         if deleted > 0 {
             // Otherwise the write-ahead log would keep the deleted items.
             self.conn.execute_batch("PRAGMA wal_checkpoint(TRUNCATE)")?;
@@ -207,9 +239,27 @@ mod tests {
     }
 
     #[test]
+    fn withdrawal_takes_only_the_fetched_items_with_its_lock() {
+        with_items(Limits::default(), |items| {
+            let key = WithdrawalKey([1; 32]);
+            for (byte, lock) in [(1, Some(key.lock())), (2, None), (3, Some(WithdrawalKey([2; 32]).lock()))] {
+                items.deposit(NOW, TAG, None, lock, &[byte]).unwrap();
+            }
+            let (_, fetched) = fetch(items, NOW, 0);
+            items.deposit(NOW, TAG, None, Some(key.lock()), &[4]).unwrap();
+
+            items.withdraw(TAG, WithdrawalKey(key.lock().0), u64::MAX).unwrap();
+            items.withdraw(Tag([9; 32]), key, u64::MAX).unwrap();
+            assert_eq!(fetch(items, NOW, 0).0, [1, 2, 3, 4]);
+            items.withdraw(TAG, key, fetched).unwrap();
+            assert_eq!(fetch(items, NOW, 0).0, [2, 3, 4]);
+        });
+    }
+
+    #[test]
     fn quotas_refuse_until_items_expire() {
         with_items(Limits { stored: 2500, stored_per_tag: 1500, ..Limits::default() }, |items| {
-            let deposit = |tag, keep| items.deposit(NOW, Tag([tag; 32]), keep, &[tag; 1000]).unwrap();
+            let deposit = |tag, keep| items.deposit(NOW, Tag([tag; 32]), keep, None, &[tag; 1000]).unwrap();
             assert_eq!(deposit(1, Some(60)), Response::Deposited);
             assert_eq!(deposit(1, None), Response::Refused(Refusal::StoredPerTag));
             assert_eq!(deposit(2, Some(u32::MAX)), Response::Deposited);
@@ -226,14 +276,14 @@ mod tests {
     fn restored_mailbox_skips_no_new_item() {
         with_items(Limits::default(), |items| {
             for n in 1..=6 {
-                items.deposit(NOW, TAG, None, &[n; 60_000]).unwrap();
+                items.deposit(NOW, TAG, None, None, &[n; 60_000]).unwrap();
             }
             let (first, after) = fetch(items, NOW, 0);
             let (second, after) = fetch(items, NOW, after);
             assert_eq!((first, second), (vec![1, 2, 3, 4], vec![5, 6]));
             for now_ms in [NOW + 1000, NOW - 1000] {
                 items.conn.execute("DELETE FROM item", []).unwrap();
-                items.deposit(now_ms, TAG, None, &[7]).unwrap();
+                items.deposit(now_ms, TAG, None, None, &[7]).unwrap();
                 assert_eq!(fetch(items, now_ms, after).0, [7]);
             }
         });

@@ -354,8 +354,12 @@ impl Server {
             }
             Request::File { tag, size, request } => self.on_file_request(tag, size, request, channel),
             _ if self.disk_jobs.len() >= MAX_DISK_JOBS => self.respond(channel, Response::Refused(Refusal::Disk)),
-            Request::Deposit { tag, keep, item } => {
-                let work = mailbox.with(move |items, now_ms| items.deposit(now_ms, tag, keep, &item));
+            Request::Withdraw { tag, key, through } => {
+                let work = mailbox.with(move |items, _| items.withdraw(tag, key, through));
+                self.disk_jobs.push(work.map(move |result| DiskResult::Mail { channel, tag, result }).boxed());
+            }
+            Request::Deposit { tag, keep, lock, item } => {
+                let work = mailbox.with(move |items, now_ms| items.deposit(now_ms, tag, keep, lock, &item));
                 self.disk_jobs.push(work.map(move |result| DiskResult::Mail { channel, tag, result }).boxed());
             }
             Request::Fetch { tag, after } => {

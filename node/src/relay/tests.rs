@@ -88,7 +88,7 @@ async fn stranger_gets_no_mail_no_peers_and_no_circuit() {
 
     let tag = Tag([1; 32]);
     let hello = Request::Hello { token: Token([0; 15]), tags: List::cut(vec![tag]), port: None };
-    let deposit = Request::Deposit { tag, keep: None, item: Item::default() };
+    let deposit = Request::Deposit { tag, keep: None, lock: None, item: Item::default() };
     let file = Request::File { tag, size: 1, request: FileRequest::Status };
     for request in [hello, Request::Wait, Request::Fetch { tag, after: 0 }, deposit, file] {
         stranger.behaviour_mut().requests.send_request(&id, request);

@@ -320,6 +320,11 @@ impl Room {
         *self.slot.statistics.borrow()
     }
 
+    /// Erases the own messages that the store lists as due. Returns once that is on disk.
+    pub(crate) async fn sign_erasures(&self) -> Result<(), RoomError> {
+        self.call(|reply| RoomCommand::SignErasures { reply }).await
+    }
+
     /// Waits until the room's task has handled all commands given before.
     pub(crate) async fn await_commands(&self) -> Result<(), RoomError> {
         self.call(|reply| RoomCommand::AwaitCommands { reply }).await

@@ -81,9 +81,10 @@ impl RoomCommand {
             Self::HasHoles { reply, .. } | Self::Delivered { reply } => refuse(reply, why),
             Self::Receipts { reply, .. } => refuse(reply, why),
             Self::Import { reply, .. } => refuse(reply, why),
-            Self::CompareAnew { reply } | Self::AwaitCommands { reply } | Self::Greet { reply, .. } => {
-                refuse(reply, why)
-            }
+            Self::CompareAnew { reply }
+            | Self::SignErasures { reply }
+            | Self::AwaitCommands { reply }
+            | Self::Greet { reply, .. } => refuse(reply, why),
             // Nobody waits for an answer.
             Self::Changed(_) | Self::Crash => {}
         }

@@ -191,6 +191,7 @@ pub(crate) enum RoomCommand {
     Greet { when: GreetPartner, reply: Reply<()> },
     CompareAnew { reply: Reply<()> },
     AwaitCommands { reply: Reply<()> },
+    SignErasures { reply: Reply<()> },
     Crash,
 }
 

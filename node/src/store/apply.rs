@@ -11,6 +11,7 @@ use rusqlite::{Connection, ErrorCode, Statement, params};
 use super::{
     CommitJob, Frontier, RoomNo, arrivals, authors,
     checksums::{self, Checksums, RowChange},
+    erasures::{self, Erased},
     error::StoreError,
     keys, mail,
     rows::{NO_VOUCHED_SEQ, at},
@@ -22,7 +23,7 @@ use crate::util::sorted_map::SortedMap;
 type ChecksumChanges = SortedMap<RoomNo, Checksums>;
 
 /// Writes the jobs in the order given. The caller provides the transaction.
-pub(super) fn apply<'a>(conn: &Connection, jobs: impl Iterator<Item = &'a CommitJob>) -> Result<(), StoreError> {
+pub(super) fn apply<'a>(conn: &Connection, jobs: impl Iterator<Item = &'a CommitJob>) -> Result<Erased, StoreError> {
     let mut merged = MergedCommits::default();
     for job in jobs {
         merged.take(job);
@@ -36,7 +37,7 @@ pub(super) fn apply<'a>(conn: &Connection, jobs: impl Iterator<Item = &'a Commit
 
     let mut changes = ChecksumChanges::new();
     let mut grown: BTreeMap<(RoomNo, AuthorId), usize> = BTreeMap::new();
-    for &Row { room, message, .. } in inserted {
+    for &Row { room, message, .. } in inserted.iter().copied() {
         changes.entry(room).or_default().message(&message.key());
         *grown.entry((room, message.author())).or_default() += message.bytes().len();
     }
@@ -47,7 +48,8 @@ pub(super) fn apply<'a>(conn: &Connection, jobs: impl Iterator<Item = &'a Commit
     write_claims(conn, &merged, &mut changes)?;
     write_authors(conn, &merged, &mut changes)?;
     size::grow(conn, &grown)?;
-    checksums::add(conn, changes)
+    checksums::add(conn, changes)?;
+    erasures::apply(conn, &inserted)
 }
 
 /// A message, with its room and how it has arrived.
@@ -184,6 +186,9 @@ fn enqueue_mail(conn: &Connection, inserted: &[&Row<'_>]) -> Result<(), StoreErr
     // Whether each room has a mailbox at a relay. It is looked up for the room's first own message.
     let mut has_mailbox = BTreeMap::new();
     for &Row { room, message, own, is_outgoing, .. } in inserted.iter().copied() {
+        if message.is_stand_in() {
+            continue;
+        }
         if own && let Entry::Vacant(vacant) = has_mailbox.entry(room) {
             vacant.insert(mail::relay::has_mailbox(conn, room)?);
         }

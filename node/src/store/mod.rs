@@ -21,6 +21,7 @@ mod authors;
 mod checksums;
 mod devices;
 mod disk;
+mod erasures;
 mod error;
 mod files;
 mod guard;
@@ -67,6 +68,7 @@ use self::repair::{file_watch::FileWatch, scrub::Step, suspects::SuspectRooms};
 use self::rows::RoomReader;
 pub(crate) use self::schema::SCHEMA_VERSION;
 use crate::model::{error::SearchError, post::PostToken};
+pub(crate) use erasures::NewRevision;
 pub(crate) use error::{Closed, StoreError};
 pub(crate) use mail::{MessageLocation, Stage};
 pub(crate) use periods::{PERIODS, PeriodId, PeriodStores};
@@ -210,6 +212,7 @@ impl Store {
         let failed = |error| StoreError::io(path.unwrap_or(Path::new("-")), &error);
         let mut threads = Vec::new();
 
+        let has_leftover_log = path.is_some_and(writer::has_log);
         let conn = schema::open_writer(path)?;
         let reader_connections = path.map(|path| [(); READERS].map(|()| schema::open_reader(path)));
         let (writer, queue) = mpsc::channel(QUEUE);
@@ -220,8 +223,12 @@ impl Store {
             start_search(path, &writer, pace, suspects.clone(), filters.clone(), retry.clone())?;
         let disk = Arc::new(disk::Disk::new(None));
         let file_watch = Arc::new(FileWatch::new(&conn, path, disk.clone()));
-        let work =
+        let mut work =
             writer::StoreWriter::new(conn, path, disk.clone(), file_watch.clone(), retry.clone(), search.clone());
+        if has_leftover_log {
+            // The last run may have been killed just after an erasure.
+            work.plan_to_clear_log();
+        }
         threads.push(thread::Builder::new().name("store-writer".into()).spawn(|| work.run(queue)).map_err(failed)?);
 
         let mut readers = None;

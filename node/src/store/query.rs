@@ -147,7 +147,9 @@ impl Store {
                 left = left.saturating_sub(bytes.len());
                 let key = read_key(row)?;
                 last = Some(key);
-                messages.extend(reader.decode(&key, bytes).map(|message| message.bytes().to_vec()));
+                // A stand-in follows from its erasure, which has a row of its own.
+                let message = reader.decode(&key, bytes).filter(|message| !message.is_stand_in());
+                messages.extend(message.map(|message| message.bytes().to_vec()));
             }
             Ok((messages, None))
         })
@@ -267,8 +269,10 @@ pub(super) fn load(conn: &Connection, room: RoomNo, own: AuthorId) -> Result<Opt
     // The node's next own message builds on these, so they must be intact.
     for (key, seq) in &snapshot.own {
         let Some(stored) = bytes(&tx, room, key)? else { return Ok(None) };
-        let Ok(message) = Message::decode(&stored) else { return Ok(None) };
-        let is_intact = message.key() == *key && message.seq() == *seq && message.author() == own;
+        let Some(message) = Message::decode(&stored).ok().and_then(|message| message.for_key(key)) else {
+            return Ok(None);
+        };
+        let is_intact = message.seq() == *seq && message.author() == own;
         if !is_intact {
             return Ok(None);
         }
@@ -325,7 +329,7 @@ fn read(reader: &RoomReader<'_>, keys: &[Key], max_bytes: usize) -> Result<Vec<(
     let decoded = Message::decode_each(&bytes);
     let mut sound = Vec::with_capacity(found.len());
     for ((key, bytes), message) in found.into_iter().zip(decoded) {
-        if message.is_ok_and(|message| message.key() == key) {
+        if message.is_ok_and(|message| message.for_key(&key).is_some()) {
             sound.push((key, bytes));
         } else {
             reader.suspects.add(reader.room, Some(&key));

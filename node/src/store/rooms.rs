@@ -22,7 +22,7 @@ use crate::model::{limits::NICK_BYTES, team::added::UPDATE_HINT};
 const KEPT_RETIREMENTS: usize = 8;
 
 /// The tables with rows of a room. `message` is last, so that its triggers find nothing to do.
-const TABLES: [&str; 16] = [
+const TABLES: [&str; 19] = [
     "sums",
     "key_page",
     "author",
@@ -38,6 +38,9 @@ const TABLES: [&str; 16] = [
     "arrival",
     "inbox",
     "inbox_scan",
+    "unerased",
+    "withdrawal",
+    "erased_file",
     "message",
 ];
 

@@ -49,9 +49,9 @@ impl RoomReader<'_> {
         self.filter.as_ref().is_none_or(|filter| filter(author, key.time, seq))
     }
 
-    /// Decodes the message of this key.
+    /// Decodes the message of this key, or its stand-in.
     pub(super) fn decode(&self, key: &Key, bytes: &[u8]) -> Option<Message> {
-        let message = Message::decode(bytes).ok().filter(|message| message.key() == *key);
+        let message = Message::decode(bytes).ok().and_then(|message| message.for_key(key));
         if message.is_none() {
             self.suspects.add(self.room, Some(key));
         }

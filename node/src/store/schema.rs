@@ -28,8 +28,8 @@ const APPLICATION: i64 = 0x4443_6874;
 /// | `substr(bytes, body_at + 1, 40)` | the key of the message that a reply, a reaction or an edit refers to |
 /// | `40 * (kind = 3)` | skips that key in a reply, to get to its text |
 /// | `time >> 16` | milliseconds since 1970, without the clock's counter |
-/// | `kind` | 0 text, 1 nick, 2 action, 3 reply, 4 reaction, 5 topic, 8 envelope: see [`distchat_crdt::kind`] |
-pub(super) const VERSIONS: [&str; 14] = [V1, V2, V3, V4, V5, V6, V7, V8, V9, V10, V11, V12, V13, V14];
+/// | `kind` | 0 text, 1 nick, 2 action, 3 reply, 4 reaction, 5 topic, 6 edit, 8 envelope: see [`distchat_crdt::kind`] |
+pub(super) const VERSIONS: [&str; 15] = [V1, V2, V3, V4, V5, V6, V7, V8, V9, V10, V11, V12, V13, V14, V15];
 /// The version of the newest schema, which is also that of the whole profile: see `node/migrate/`.
 pub(crate) const SCHEMA_VERSION: u32 = VERSIONS.len() as u32;
 const NEWEST: i32 = VERSIONS.len() as i32;
@@ -323,6 +323,48 @@ const V14: &str = "
 CREATE VIEW IF NOT EXISTS shared_version AS SELECT 14 AS since;
 ";
 
+/// Adds what [erasing](super::erasures) needs. The row of an erased message has no text, so `chat` shows its last edit, if any.
+///
+/// - `unerased` lists the own messages whose erasure has yet to be signed.
+/// - `withdrawal` lists the erased own messages that a relay or an envelope may still have, see `mail/withdrawals.rs`.
+/// - `erased_file` has the content of each erased manifest. Without it, nobody would know which copy to remove.
+const V15: &str = "
+CREATE TABLE IF NOT EXISTS unerased (
+    room INTEGER NOT NULL, time INTEGER NOT NULL, id BLOB NOT NULL, PRIMARY KEY (room, time, id)
+) WITHOUT ROWID;
+CREATE TABLE IF NOT EXISTS withdrawal (
+    room INTEGER NOT NULL, time INTEGER NOT NULL, id BLOB NOT NULL, PRIMARY KEY (room, time, id)
+) WITHOUT ROWID;
+CREATE TABLE IF NOT EXISTS erased_file (room INTEGER NOT NULL, content BLOB NOT NULL, PRIMARY KEY (room, content)) WITHOUT ROWID;
+DROP VIEW chat;
+CREATE VIEW chat AS
+SELECT
+    room.name AS room,
+    strftime('%Y-%m-%dT%H:%M:%fZ', (m.time >> 16) / 1000.0, 'unixepoch') AS time,
+    lower(hex(substr(m.bytes, 39, 4))) AS author,
+    (
+        SELECT CAST(substr(n.bytes, n.body_at + 1, length(n.bytes) - 66 - n.body_at) AS TEXT)
+        FROM message AS n INDEXED BY message_nick
+        WHERE n.kind = 1 AND n.room = m.room AND substr(n.bytes, 39, 32) = substr(m.bytes, 39, 32)
+            AND (n.time, n.id) < (m.time, m.id)
+        ORDER BY n.time DESC, n.id DESC
+        LIMIT 1
+    ) AS nick,
+    coalesce(
+        nullif(CAST(substr(m.bytes, m.body_at + 1 + 40 * (m.kind = 3), length(m.bytes) - 66 - m.body_at - 40 * (m.kind = 3)) AS TEXT), ''),
+        edit.text
+    ) AS text,
+    CASE m.kind WHEN 0 THEN 'text' WHEN 2 THEN 'action' ELSE 'reply' END AS kind
+FROM message AS m JOIN room ON room.no = m.room
+LEFT JOIN (
+    SELECT room, hex(substr(bytes, body_at + 1, 40)) AS line, substr(bytes, 39, 32) AS author, max(time),
+        CAST(substr(bytes, body_at + 41, length(bytes) - 106 - body_at) AS TEXT) AS text
+    FROM message INDEXED BY message_kind WHERE kind > 5 AND kind = 6 AND length(bytes) - 106 > body_at GROUP BY 1, 2, 3
+) AS edit ON edit.room = m.room AND edit.line = printf('%016X', m.time) || hex(m.id) AND edit.author = substr(m.bytes, 39, 32)
+WHERE m.kind IN (0, 2, 3) AND (length(m.bytes) - 66 - m.body_at > 40 * (m.kind = 3) OR edit.text IS NOT NULL)
+ORDER BY m.room, m.time, m.id;
+";
+
 /// The page size of a new history. One message changes a page in each of six to eight tables and indexes, so this decides what
 /// it costs the disk. With smaller pages, ordinary messages would need overflow pages.
 pub(super) const PAGE: usize = 4096;
@@ -385,9 +427,11 @@ fn configure(conn: &Connection, path: Option<&Path>) -> Result<(), StoreError> {
     if number("page_count")? == 0 {
         conn.pragma_update(None, "page_size", PAGE as u32)?;
     }
-    // A negative cache size is in KiB.
+    // A negative cache size is in KiB. SQLite moves rows between pages, so without `secure_delete` from the start, an erased
+    // text could have left copies.
     conn.execute_batch(
         "PRAGMA cache_size = -16384;
+         PRAGMA secure_delete = ON;
          PRAGMA temp_store = MEMORY;
          PRAGMA cell_size_check = ON;
          PRAGMA trusted_schema = OFF;",

@@ -61,6 +61,24 @@ pub(super) fn grow(conn: &Connection, grown: &BTreeMap<(RoomNo, AuthorId), usize
     Ok(())
 }
 
+/// Runs a change of an author's stored message, by which it grows or shrinks. The trigger `message_changed` would otherwise have
+/// the whole room counted again.
+pub(super) fn changing<T>(
+    conn: &Connection,
+    room: RoomNo,
+    author: AuthorId,
+    growth: i64,
+    change: impl FnOnce() -> Result<T, StoreError>,
+) -> Result<T, StoreError> {
+    let mut read = conn.prepare_cached("SELECT bytes FROM author WHERE room = ? AND author = ?")?;
+    let before = read.query_row(params![room.0, author.0], |row| Ok(row.get::<_, i64>(0).ok())).optional()?.flatten();
+    let result = change()?;
+    let mut set_author = conn.prepare_cached("UPDATE author SET bytes = ? + ? WHERE room = ? AND author = ?")?;
+    set_author.execute(params![before, growth, room.0, author.0])?;
+    conn.prepare_cached("UPDATE sums SET bytes = bytes + ? WHERE room = ?")?.execute([growth, room.0])?;
+    Ok(result)
+}
+
 /// Marks the size of the room as unknown, because its messages have changed.
 pub(super) fn forget(conn: &Connection, room: RoomNo) -> Result<(), StoreError> {
     conn.execute("UPDATE sums SET bytes = NULL WHERE room = ?", [room.0])?;

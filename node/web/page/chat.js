@@ -34,7 +34,7 @@ import { isFor } from "./transcript/line.js";
 import { calledName } from "./transcript/markup.js";
 import { Transcript } from "./transcript/transcript.js";
 import { Typing } from "./typing.js";
-import { COPIES_STAY, indexTitles, roomLabel, typedWords } from "./words.js";
+import { effectOfDeleting, indexTitles, roomLabel, typedWords } from "./words.js";
 
 /** @import { About, Button, Input, Line, Member, Output, Push, State } from "./types.js" */
 /** @import { Reader } from "./transcript/line.js" */
@@ -496,7 +496,6 @@ export class Chat {
   /** @returns {Reader} */
   reader(room = this.room) {
     const chat = this;
-    const effect = `It is deleted for everybody. ${COPIES_STAY}`;
     /** @type {Reader} */
     const reader = {
       room,
@@ -533,7 +532,9 @@ export class Chat {
       },
       openRoom: (name) => (this.#info(name)?.closed ? this.command({ do: "join", room: name }) : this.open(name)),
       askToDelete: (line) =>
-        confirm("Delete this message?", effect, "Delete", () => reader.post({ do: "delete", to: line.key })),
+        confirm("Delete this message?", effectOfDeleting(line.key), "Delete", () =>
+          reader.post({ do: "delete", to: line.key }),
+        ),
       jump: (key) => {
         makeWayFor(room);
         this.#transcript?.jump(key);

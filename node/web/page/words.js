@@ -1,6 +1,16 @@
 // Wording that several parts of the page share.
 
 export const COPIES_STAY = "A copy stays on each member’s computer, so change any password in it.";
+const MAY_BE_COPIED = "Somebody may have read or copied it, so change any password in it.";
+
+/**
+ * Returns what deleting a message does. One whose key does not end in these zeros can only be hidden.
+ * @type {(key: string) => string}
+ */
+export function effectOfDeleting(key) {
+  if (key.endsWith("00000000")) return `It is erased for everybody. ${MAY_BE_COPIED}`;
+  return `It is too old to be erased, so it is only hidden for everybody. ${COPIES_STAY}`;
+}
 
 /** The choices for disappearing messages. */
 export const LIFETIMES = {

@@ -1,6 +1,9 @@
 //! What a run must satisfy.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use distchat_crdt::{AuthorLog, Claim, Fingerprint, Key, Message, Room, Signer, index::Index};
 
@@ -50,17 +53,19 @@ pub(crate) fn state(world: &World) -> String {
 
 /// The parts of a room's state on which replicas must agree.
 #[derive(PartialEq)]
-struct ReplicaView<'a> {
-    transcript: &'a BTreeMap<Key, Vec<u8>>,
+struct ReplicaView {
+    /// The body under each key. Not the bytes: a stand-in has those of whichever erasure came last.
+    transcript: BTreeMap<Key, Option<Vec<u8>>>,
     fingerprint: Fingerprint,
     heads: Vec<Key>,
     holes: Vec<Claim>,
     authors: Vec<(distchat_crdt::AuthorId, AuthorLog)>,
 }
 
-fn view<'a>(host: &'a SimHost, room: &Room) -> ReplicaView<'a> {
+fn view(host: &SimHost, room: &Room) -> ReplicaView {
+    let body = |key: &Key, bytes: &[u8]| Some(Message::decode(bytes).ok()?.for_key(key)?.body().to_vec());
     ReplicaView {
-        transcript: &host.disk.durable.bodies,
+        transcript: host.disk.durable.bodies.iter().map(|(key, bytes)| (*key, body(key, bytes))).collect(),
         fingerprint: room.fingerprint(),
         heads: room.heads().iter().copied().collect(),
         // Only claims by `prev`. How many claims by `seen` are remembered may depend on the order in which they came.
@@ -74,7 +79,7 @@ pub(crate) fn at_the_end(world: &mut World) -> Result<(), String> {
     let correct: Vec<&SimHost> = world.correct().collect();
     let Some(first) = correct.first() else { return Ok(()) };
     let rooms: Vec<&Room> = correct.iter().filter_map(|host| host.room()).collect();
-    let views: Vec<ReplicaView<'_>> = correct.iter().zip(&rooms).map(|(host, room)| view(host, room)).collect();
+    let views: Vec<ReplicaView> = correct.iter().zip(&rooms).map(|(host, room)| view(host, room)).collect();
     for (host, other) in correct.iter().zip(&views).skip(1) {
         let differs = |what: &str| Err(format!("{} and {} differ in their {what}", first.name(), host.name()));
         if views[0].transcript != other.transcript {
@@ -91,7 +96,7 @@ pub(crate) fn at_the_end(world: &mut World) -> Result<(), String> {
         }
     }
 
-    let transcript = views[0].transcript;
+    let transcript = &first.disk.durable.bodies;
     if let Some(lost) = world.ledger.acknowledged.iter().find(|key| !transcript.contains_key(key)) {
         return Err(format!("{lost:?} was acknowledged and is gone"));
     }
@@ -105,6 +110,12 @@ pub(crate) fn at_the_end(world: &mut World) -> Result<(), String> {
         if honest && !world.ledger.signed.contains(&message.key()) {
             return Err(format!("{message:?} is in the transcript, and its author never said it"));
         }
+    }
+
+    // All transcripts are equal, so this holds of every disk.
+    let erased: BTreeSet<Key> = messages.iter().filter_map(Message::stand_in).map(|stand_in| stand_in.key()).collect();
+    if let Some(kept) = messages.iter().find(|message| erased.contains(&message.key())) {
+        return Err(format!("{kept:?} is erased, and still on disk"));
     }
 
     // However the state came about, merging all messages at once must result in the same one.

@@ -207,6 +207,9 @@ fn search_takes_phrases_and_filters() {
     let author = author_line.split_whitespace().nth(1).unwrap();
     assert_eq!(texts(&machine, &["search", "--from", &author[..6]]).len(), 4);
     assert_eq!(run(&machine, &["search", "--until", "yesterday"], b"").code, NOTHING);
+    let mistyped = run(&machine, &["search", "apple", "--room", "a", "--room", "bb"], b"");
+    assert_eq!(mistyped.code, NOTHING);
+    assert!(mistyped.stderr.concat().contains("has no room bb"), "{mistyped:?}");
 }
 
 #[test]

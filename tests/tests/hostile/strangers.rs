@@ -82,7 +82,7 @@ fn assert_told_of(chat: &Chat, others: &[(&str, &str)], place: &str) {
 
 #[test]
 fn nodes_of_other_versions_are_named_and_left_alone() {
-    const OTHERS: [(&str, &str); 2] = [("distchat/0.3.0", "/distchat/sync/1"), ("distchat/9.9.9", "/distchat/sync/3")];
+    const OTHERS: [(&str, &str); 2] = [("distchat/0.3.0", "/distchat/sync/1"), ("distchat/9.9.9", "/distchat/sync/4")];
     let machine = Machine::loopback();
     let (ann, bob) = pair(&machine, &["general"]);
     let node = tcp_address(&ann);

@@ -17,7 +17,6 @@ use distchat_tests::{
     helpers::{
         chats::pair,
         command::{latest_own_id, run, texts},
-        private::invitation_to,
         random::Random,
         wait::{greet, wait_event},
     },
@@ -161,22 +160,13 @@ fn commands_edit_and_delete_only_own_messages() {
 }
 
 #[test]
-fn delete_and_edit_show_which_text_went() {
+fn delete_and_edit_name_the_message_but_not_its_text() {
     let ann = Machine::loopback().chat("ann").options(["--linger", "0"]);
-    let said = |command: &[&str]| ann.clone().plain().options(command).run(b"").stderr.join("\n");
-    run(&ann, &["private", "team"]);
-    let invitation = invitation_to(&ann, "p/team");
-    for text in ["first", "second", &format!("two\nrows \u{1b}[31m {invitation} {}", "x".repeat(5000))] {
-        run(&ann, &["send", "general", text, "--yes"]);
+    run(&ann, &["send", "general", "hunter2"]);
+    let id = latest_own_id(&ann, "general");
+    for (command, done) in [(&["edit", "general", "hunter3"][..], "changed"), (&["delete", "general"], "deleted")] {
+        let said = ann.clone().plain().options(command).options(["--id", &id]).run(b"").stderr.concat();
+        assert!(said.contains(&format!("message {} is {done}", &id[..8])), "{said}");
+        assert!(!said.contains("hunter"), "{said}");
     }
-    let long = said(&["delete", "general", "--id", &latest_own_id(&ann, "general")]);
-    assert!(long.contains("is deleted; it was \"two rows "), "{long}");
-    assert!(long.contains("team~… xx"), "{long}");
-    assert!(long.len() < 500, "{long}");
-    assert!(!long.contains('\u{1b}'));
-    let second = latest_own_id(&ann, "general");
-    assert!(said(&["edit", "general", "--id", &second, "2nd"]).contains("is changed; it was \"second\""));
-    let lines = ann.plain().room("general").run(b"third\n/edit 3rd\n/delete\n").stderr.concat();
-    assert!(lines.contains("is deleted; it was \"3rd\""), "{lines}");
-    assert!(lines.contains("is changed; it was \"third\""), "{lines}");
 }

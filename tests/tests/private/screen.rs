@@ -125,6 +125,6 @@ fn edited_and_deleted_text_leaves_screen_and_quotes() {
     // The edit may have been kept as a draft.
     again.key(Key::Ctrl('u'));
     enter(&again, "/delete");
-    again.wait_text("stays on members' computers");
+    again.wait_text("may have read or copied");
     ann.wait("the retraction", |screen| screen.contains("↪ ann: (deleted)") && !screen.contains("at ten"));
 }

@@ -184,7 +184,10 @@ impl<'a> Look<'a> {
     fn must_have(&mut self, post: &'a Post) {
         let is_shown = |word| self.view.shown.contains(&word);
         let is_lacking = post.word.is_some_and(|word| !is_shown(word) && !self.player.model.is_replaced(word));
-        let is_unchanged = post.replaces.is_some_and(is_shown);
+        // A new caption leaves the file, which has the word, too.
+        let is_kept_for_file = |old| post.word.is_some() && self.player.model.files.contains(&old);
+        let is_still_on_disk = |old| self.view.on_disk.contains(&old) && !is_kept_for_file(old);
+        let is_unchanged = post.replaces.is_some_and(|old| is_shown(old) || is_still_on_disk(old));
         let is_told = self.is_told_of_gap(post) || self.is_told_of_earlier_group(post) || self.is_told_to_meet(post);
         if !(is_lacking || is_unchanged) || is_told {
             return;

@@ -1,8 +1,8 @@
 //! Who must have each text, and who must not. This follows the guide and SECURITY.md, and knows nothing of the code.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::step::{Act, Computer, GENERAL, LIFETIME_DAYS, Person, Room, RoomNumber, Step, Word};
+use super::step::{Act, Computer, Form, GENERAL, LIFETIME_DAYS, Person, Room, RoomNumber, Step, Word};
 
 /// For how many days the relay keeps mail.
 const RELAY_DAYS: u32 = 30;
@@ -106,6 +106,8 @@ pub(super) struct Model {
     pub(super) computers: BTreeMap<Computer, ComputerState>,
     pub(super) rooms: BTreeMap<RoomNumber, TeamRoom>,
     pub(super) posts: Vec<Post>,
+    /// The words that were shared as files.
+    pub(super) files: BTreeSet<Word>,
 }
 
 impl Model {
@@ -120,6 +122,7 @@ impl Model {
             computers: BTreeMap::from([(Person::Ann.desktop(), ComputerState::default())]),
             rooms: BTreeMap::from([(GENERAL, TeamRoom::default())]),
             posts: Vec::new(),
+            files: BTreeSet::new(),
         }
     }
 
@@ -329,7 +332,12 @@ impl Model {
             }
             Act::Stop => self.stop(computer),
             Act::Kill => self.state_mut(computer).is_running = false,
-            Act::Write { room, word, .. } => self.post(computer, room.clone(), Some(*word), None),
+            Act::Write { room, word, form } => {
+                if *form == Form::File {
+                    self.files.insert(*word);
+                }
+                self.post(computer, room.clone(), Some(*word), None);
+            }
             Act::Edit { old, new } => self.change(computer, *old, Some(*new)),
             Act::Delete(old) => self.change(computer, *old, None),
             Act::CreateOpen { room, is_disappearing } => {

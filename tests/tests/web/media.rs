@@ -110,6 +110,30 @@ fn previewed_images_are_shared_once_with_one_caption_and_open_in_the_viewer() {
 
 #[test]
 #[ignore = "slow"]
+fn deleted_picture_leaves_the_viewer() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let launch = machine.chat("ann");
+    let server = Server::on_loopback(launch.clone());
+    let mut ann = Browser::open_with(&machine, &server.url, DESKTOP, &json!({}));
+    for name in ["first.gif", "second.gif", "third.gif"] {
+        share(&launch, name, &[GIF, name.as_bytes()].concat());
+    }
+    let ids = listed(&launch, "general", "id");
+    ann.wait_visible(".picture img[alt='third.gif']");
+    ann.click_on(".picture:has(img[alt='second.gif'])");
+    ann.wait_text("2 of 3");
+
+    run(&launch, &["delete", "general", "--id", &ids[0]]);
+    ann.wait_text("1 of 2");
+    run(&launch, &["delete", "general", "--id", &ids[1]]);
+    ann.wait_hidden("dialog");
+}
+
+#[test]
+#[ignore = "slow"]
 fn large_photo_is_fetched_when_it_stays_in_view() {
     if !skip::browser_or_skip() {
         return;

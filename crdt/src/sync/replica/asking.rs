@@ -420,10 +420,15 @@ impl Replica {
             return self.report_offence(peer, "a page of malformed messages");
         };
         // `asked` descends, so the comparison is reversed.
-        messages.retain(|message| asked.binary_search_by(|key| message.key().cmp(key)).is_ok());
+        let is_asked = |wanted: &Key| asked.binary_search_by(|key| wanted.cmp(key)).is_ok();
+        messages.retain(|message| message.answered_keys().any(|key| is_asked(&key)));
         // A message that the page repeats counts once.
-        let received_sizes: BTreeMap<Key, usize> =
-            messages.iter().map(|message| (message.key(), message.bytes().len())).collect();
+        let mut received_sizes = BTreeMap::new();
+        for message in &messages {
+            for key in message.answered_keys().filter(is_asked) {
+                received_sizes.insert(key, message.bytes().len());
+            }
+        }
         if self.merge_from_peer(messages, Origin::Fetched(peer.clone())).is_err() {
             return self.report_offence(peer, "a page of another room's messages");
         }

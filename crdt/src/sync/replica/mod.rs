@@ -320,9 +320,9 @@ impl Replica {
     /// Merges messages. All messages that were not written here enter the room through this function.
     pub(super) fn merge(&mut self, messages: Vec<Message>, origin: Origin) -> Merged {
         let merge = self.room.merge(messages);
-        let new = &merge.commit.messages;
-        let bytes = new.iter().map(|message| message.bytes().len()).sum();
-        let gain = Gain { messages: new.len(), bytes, unvouched_bytes: merge.unauthentic_bytes };
+        let bytes = transferred(&merge.commit.messages).map(|message| message.bytes().len()).sum();
+        let messages = transferred(&merge.commit.messages).count();
+        let gain = Gain { messages, bytes, unvouched_bytes: merge.unauthentic_bytes };
         // An offer is part of a session of the peer, which brings the older messages next. An import has no peer to ask.
         if let Origin::Gossip(peer) | Origin::Fetched(peer) = &origin
             && !merge.commit.claims_added.is_empty()
@@ -364,7 +364,8 @@ impl Replica {
                 Origin::Import => None,
                 Origin::Gossip(peer) | Origin::Fetched(peer) => Some(peer),
                 Origin::Offer(peer, ticket) => {
-                    let response = Response::Offered(u32::try_from(messages.len()).unwrap_or(u32::MAX));
+                    let taken = transferred(&messages).count();
+                    let response = Response::Offered(u32::try_from(taken).unwrap_or(u32::MAX));
                     self.out.push(Output::Answer { ticket, response });
                     Some(peer)
                 }
@@ -394,6 +395,11 @@ impl Replica {
     pub(super) fn random(&mut self) -> u64 {
         self.rng.random()
     }
+}
+
+/// Leaves out the stand-ins of a commit. Nobody has sent those: they follow from erasures.
+fn transferred(messages: &[Message]) -> impl Iterator<Item = &Message> {
+    messages.iter().filter(|message| !message.is_stand_in())
 }
 
 /// How many messages were new, and how many bytes they have.

@@ -123,9 +123,18 @@ pub struct Store {
 impl Store {
     #[track_caller]
     pub fn write(&mut self, commit: &Commit) {
+        for (at, message) in commit.messages.iter().enumerate() {
+            let mut earlier = self.messages.values().chain(&commit.messages[..at]);
+            let is_authentic = CheapVerifier.verify_one(message) || earlier.any(|voucher| vouches(voucher, message));
+            assert!(is_authentic, "written before what vouches for it: {message:?}");
+        }
+        self.write_unordered(commit);
+    }
+
+    /// Like [`Self::write`], for a commit with stand-ins, which nothing needs to vouch for.
+    #[track_caller]
+    pub fn write_unordered(&mut self, commit: &Commit) {
         for message in &commit.messages {
-            let vouched = || self.messages.values().any(|voucher| vouches(voucher, message));
-            assert!(CheapVerifier.verify_one(message) || vouched(), "written before what vouches for it: {message:?}");
             let previous = self.messages.insert(message.key(), message.clone());
             assert!(previous.is_none(), "written twice: {message:?}");
         }
@@ -138,13 +147,17 @@ impl Store {
         for key in &commit.holes_filled {
             let before = self.claims.len();
             self.claims.retain(|claim| claim.key != *key);
-            assert!(self.claims.len() < before, "was no hole: {key:?}");
+            // An erasure may claim its target, which the same commit then adds.
+            let has_erasure = commit.messages.iter().any(|message| message.stand_in().is_some());
+            assert!(self.claims.len() < before || has_erasure, "was no hole: {key:?}");
         }
         for claim in &commit.claims_added {
             assert!(self.claims.insert(*claim), "was claimed before: {claim:?}");
         }
         let touched: BTreeSet<AuthorId> = commit.messages.iter().map(Message::author).collect();
-        assert!(commit.authors.iter().map(|(author, _)| author).eq(&touched), "other authors' logs");
+        let mut logged: Vec<AuthorId> = commit.authors.iter().map(|(author, _)| *author).collect();
+        logged.sort_unstable();
+        assert!(logged.iter().eq(&touched), "other authors' logs");
         self.authors.extend(commit.authors.iter().cloned());
     }
 

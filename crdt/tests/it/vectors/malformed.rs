@@ -48,8 +48,8 @@ pub fn all() -> Vec<Vector> {
         ("tagged", "in the tag 55799", [&[0xd9, 0xd9, 0xf7], first().bytes()].concat()),
         ("nine-fields", "without kind", unsigned(&[0x89], &[&one[..KIND], &one[BODY..]].concat())),
         ("indefinite-array", "the array of indefinite length", [&unsigned(&[0x9f], &one)[..], &[0xff]].concat()),
-        ("version", "version 2", whole(&with_field(&one, VERSION, uint(2)))),
-        ("long-integer", "version 1 in two bytes", whole(&with_field(&one, VERSION, vec![0x18, 0x01]))),
+        ("version", "version 3", whole(&with_field(&one, VERSION, uint(3)))),
+        ("long-integer", "version 2 in two bytes", whole(&with_field(&one, VERSION, vec![0x18, 0x02]))),
         ("room", "a room of 31 bytes", whole(&with_field(&one, ROOM, bytes(&general().0[1..])))),
         ("seq-limit", "seq 2^63 - 1", whole(&with_field(&three, SEQ, uint(SEQ_LIMIT)))),
         ("time-zero", "time 0", whole(&with_field(&one, TIME, uint(0)))),
@@ -92,7 +92,7 @@ pub fn all() -> Vec<Vector> {
 fn fields(seq: u64) -> Fields {
     let message = [first(), second()][seq as usize].clone();
     [
-        uint(1),
+        uint(2),
         bytes(&general().0),
         bytes(&message.author().0),
         uint(seq),

@@ -3,7 +3,10 @@
 use std::sync::Arc;
 
 use distchat_crdt::{
-    Draft, Key, Keypair, Message, Room, RoomId, RoomName, RoomNameError, Signer, Timestamp, Zip215, clock::Clock, kind,
+    Draft, Key, Keypair, Message, Room, RoomId, RoomName, RoomNameError, Signer, Timestamp, Zip215,
+    clock::Clock,
+    kind,
+    relay::{Tag, WithdrawalKey},
     sync::GossipKey,
 };
 
@@ -19,7 +22,9 @@ pub fn all() -> Vec<Vector> {
         message("message-1", "author 1, seq 0", &first()),
         message("message-2", "author 2, seq 0, a nick", &nick()),
         message("message-3", "author 1, seq 1, follows message-1 and has seen message-2", &second()),
+        message("message-format-1", "message-1 in format 1", &in_format_1()),
     ]);
+    vectors.extend([erasure(), withdrawal()]);
     vectors.extend([vouching(), zip215(), gossip()]);
     vectors
 }
@@ -73,6 +78,57 @@ pub fn second() -> Message {
     let far = Timestamp::from_millis(START_MS + 120_000);
     let clock = Clock { stamp_ms: START_MS + 500, horizon: far, follow: far, follow_own: far, off_ms: None };
     room.sign(&keypair(1), &clock, kind::TEXT, "hi bob \u{1f44b}".into()).unwrap()
+}
+
+fn in_format_1() -> Message {
+    let mut unsigned = first().bytes().to_vec();
+    unsigned.truncate(unsigned.len() - 66);
+    unsigned[1] = 1;
+    let message = Message::decode(&rules::sign(&keypair(1), &unsigned)).unwrap();
+    assert_eq!(message.erasure_body(), None);
+    message
+}
+
+fn erasure() -> Vector {
+    let far = Timestamp::from_millis(START_MS + 120_000);
+    let clock = Clock { stamp_ms: START_MS + 2000, horizon: far, follow: far, follow_own: far, off_ms: None };
+    let mut writer = empty_room(&keypair(1));
+    writer.merge(vec![first()]);
+    let reply =
+        writer.sign(&keypair(1), &clock, kind::REPLY, [&first().key().to_bytes()[..], b"secret"].concat()).unwrap();
+    writer.merge(vec![reply.clone()]);
+
+    let [head, digest, kept] = rules::id_parts(reply.bytes());
+    let body = [&reply.key().to_bytes()[..], &head, &digest, &kept].concat();
+    assert_eq!(reply.erasure_body().as_ref(), Some(&body));
+    let erasure = writer.sign(&keypair(1), &clock, kind::ERASURE, body).unwrap();
+    let mut reader = empty_room(&keypair(9));
+    reader.merge(vec![erasure.clone()]);
+    let root = rules::root(&[reply.key().to_bytes(), erasure.key().to_bytes()]);
+    assert_eq!(reader.fingerprint().0, root);
+    Vector::new("erasure")
+        .note("author 1 replies \"secret\" to message-1")
+        .hex("target", reply.bytes())
+        .hex("head", &head)
+        .hex("digest", &digest)
+        .hex("kept", &kept)
+        .hex("key", &reply.key().to_bytes())
+        .hex("erasure", erasure.bytes())
+        .note("of a node that has received the erasure, with or without the target")
+        .hex("fingerprint", &root)
+}
+
+fn withdrawal() -> Vector {
+    let tag = Tag([5; 32]);
+    let day: u64 = 20_717;
+    let key = rules::sha256(&[b"distchat/1/withdrawal\0", &[1; 32], &tag.0, &day.to_be_bytes()]);
+    let lock = rules::sha256(&[b"distchat/1/lock\0", &key]);
+    let derived = WithdrawalKey::derive(&[1; 32], tag, day, None);
+    assert_eq!((derived.0, derived.lock().0), (key, lock));
+    Vector::new("withdrawal")
+        .note("of author 1; the tag is 32 bytes 05, and the day 20,717")
+        .hex("key", &key)
+        .hex("lock", &lock)
 }
 
 fn room() -> Vector {
@@ -135,7 +191,7 @@ fn author(seed: u8) -> Vector {
 }
 
 fn message(name: &str, note: &str, message: &Message) -> Vector {
-    assert_eq!(message.id().0, rules::sha256(&[message.bytes()]));
+    assert_eq!(message.id().0, rules::id(message.bytes()));
     let (unsigned, _) = message.bytes().split_at(message.bytes().len() - 66);
     assert_eq!(message.signed_bytes(), [b"distchat/1/message\0", unsigned].concat());
     assert_eq!(Message::decode(message.bytes()).unwrap().key(), message.key());
@@ -153,7 +209,7 @@ fn message(name: &str, note: &str, message: &Message) -> Vector {
 fn with_signature(author: &[u8; 32], text: &str, signature: &[u8; 64]) -> Message {
     let time = uint(Timestamp::from_millis(START_MS).0);
     let fields = [
-        uint(1),
+        uint(2),
         bytes(&general().0),
         bytes(author),
         uint(0),

@@ -55,6 +55,26 @@ pub fn sign(signer: &dyn Signer, unsigned: &[u8]) -> Vec<u8> {
     [unsigned, &bytes(&signature)].concat()
 }
 
+/// Section 3: the head, the digest and what is kept of a message.
+pub fn id_parts(message: &[u8]) -> [Vec<u8>; 3] {
+    let fields: Vec<Value> = ciborium::from_reader(message).unwrap();
+    let body = fields[8].as_bytes().unwrap();
+    let (head, rest) = message.split_at(message.len() - 66 - bytes(body).len());
+    let is_reply_or_edit = [Value::from(3), Value::from(6)].contains(&fields[7]);
+    let kept = if is_reply_or_edit { &body[..body.len().min(40)] } else { &[] };
+    [head.to_vec(), sha256(&[rest]).to_vec(), kept.to_vec()]
+}
+
+/// Section 3: the id of a message.
+pub fn id(message: &[u8]) -> [u8; 32] {
+    if message[1] == 1 {
+        return sha256(&[message]);
+    }
+    let mut id = sha256(&[b"distchat/1/id\0", &id_parts(message).concat()]);
+    id[28..].fill(0);
+    id
+}
+
 /// Section 6: key number `n` of the examples.
 pub fn key(n: u64) -> Key {
     let time = Timestamp((START_MS + 700 * n) * 65_536 + n % 3);

@@ -76,9 +76,15 @@ struct Machine {
     can_test_relays: bool,
 }
 
-/// Examines everything that `config` uses, and returns the findings. Reports each step to `progress`, as
+/// Examines everything that this node uses, and further `addresses`, and returns the findings. Reports each step to `progress`, as
 /// one line. Takes about ten seconds, and half a minute longer if there is nobody to ask.
-pub(crate) async fn examine(config: Builder, node: Builder, progress: &mut (dyn FnMut(&str) + Send)) -> Vec<Finding> {
+pub(crate) async fn examine(
+    node: Builder,
+    addresses: &[Multiaddr],
+    progress: &mut (dyn FnMut(&str) + Send),
+) -> Vec<Finding> {
+    let mut config = node.clone();
+    config.connect.extend_from_slice(addresses);
     progress("checking this computer's network and files");
     let config_copy = config.clone();
     let machine = match spawn_blocking(move || observe(&config_copy)).await {

@@ -219,8 +219,14 @@ pub fn reached(address: &Multiaddr) -> String {
     format!("connected to {address}")
 }
 
-/// What a user must know who edits or deletes a line.
-pub const COPIES_STAY: &str = "the old text stays on members' computers, so change any password in it";
+/// Returns what a user must know who edits or deletes this line.
+pub fn copies_warning(line: Key) -> &'static str {
+    if line.id.is_erasable() {
+        "somebody may have read or copied the old text, so change any password in it"
+    } else {
+        "it is too old to be erased: the old text stays on members' computers, so change any password in it"
+    }
+}
 
 impl From<Problem> for Report {
     fn from(problem: Problem) -> Self {

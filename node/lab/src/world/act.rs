@@ -4,7 +4,7 @@
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
-use distchat_crdt::{Key, Timestamp, kind, sync::Input};
+use distchat_crdt::{Key, Message, Timestamp, kind, sync::Input};
 use distchat_node::restart::{Decision, Intensity};
 
 use super::{
@@ -31,6 +31,7 @@ impl World {
     pub fn act(&mut self, action: PlannedAction) {
         match action {
             PlannedAction::Say(host, lines, length) => self.say(host, lines, length),
+            PlannedAction::Erase(host) => self.erase(host),
             PlannedAction::Cut(from, to) => {
                 self.network.cut(from, to);
                 self.schedule_disconnect(from, to);
@@ -77,6 +78,18 @@ impl World {
             self.hits.hit(Fault::Joined);
         }
         self.power_on(host);
+    }
+
+    fn erase(&mut self, host: usize) {
+        let Some(room) = self.hosts[host].room() else { return };
+        let stored = self.hosts[host].disk.durable.bodies.values().filter_map(|bytes| Message::decode(bytes).ok());
+        let own = stored.filter(|message| message.author() == room.own_author());
+        let bodies: Vec<Vec<u8>> = own.filter_map(|message| message.erasure_body()).collect();
+        let Some(body) = self.random.pick(&bodies).cloned() else { return };
+        self.hits.hit(Fault::Erased);
+        self.trace.tell(self.now, || format!("h{host} erases a message"));
+        let ticket = self.next_ticket();
+        self.input(host, Input::Say { ticket, said: vec![(kind::ERASURE, body)] });
     }
 
     fn say(&mut self, host: usize, lines: usize, length: usize) {

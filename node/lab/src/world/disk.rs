@@ -25,6 +25,9 @@ impl Durable {
     pub fn write(&mut self, own: AuthorId, commit: &Commit) {
         for message in &commit.messages {
             self.bodies.insert(message.key(), message.bytes().to_vec());
+            if let Some(stand_in) = message.stand_in() {
+                self.bodies.insert(stand_in.key(), stand_in.bytes().to_vec());
+            }
             if message.author() == own {
                 self.own.insert(message.key(), message.seq());
             }

@@ -157,6 +157,11 @@ impl ScheduleGenerator<'_> {
                 self.actions.push((at + moment, PlannedAction::Crash(host, SECOND)));
             }
         }
+        for _ in 0..self.how_often(0.5, 12) {
+            let at = self.any_time();
+            let host = self.any_host();
+            self.actions.push((at, PlannedAction::Erase(host)));
+        }
         if self.correct <= 6 {
             // More than fits into one page of a sync.
             for _ in 0..self.how_often(0.03, 4) {

@@ -47,6 +47,8 @@ faults! {
     Restored = "restored",
     /// An author wrote twice under one sequence number, by accident.
     Forked = "forked",
+    /// An author erased a message.
+    Erased = "erased",
     /// A clock was more than a minute off.
     ClockOff = "clock off",
     /// A clock ran too fast or too slow.

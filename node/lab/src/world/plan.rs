@@ -12,6 +12,8 @@ use super::link::SimLink;
 pub enum PlannedAction {
     /// A user posts: the host, how many messages at once, and about how many bytes each has.
     Say(usize, usize, usize),
+    /// A host's user deletes one of their messages.
+    Erase(usize),
     /// Packets from the first host to the second vanish.
     Cut(usize, usize),
     /// Packets from the first host to the second pass again.

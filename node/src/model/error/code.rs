@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 macro_rules! codes {
     ($($variant:ident = $name:literal,)+) => {
-        /// What kind of error or warning something is. Its name is the `code` in JSON, and the manual explains each.
+        /// What kind of error or warning something is. Its name is the `code` in JSON.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
         pub enum Code {
             $(

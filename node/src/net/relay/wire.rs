@@ -5,13 +5,13 @@
 //! A file travels as numbered *parts*. The network task sends its requests only to a relay whose welcome has `max_file`.
 
 use distchat_crdt::{
-    relay::{Tag, Token},
+    relay::{Lock, Tag, Token, WithdrawalKey},
     sync::{Blob, List, MAX_GOSSIP, SEAL_LEN},
 };
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-pub(crate) const PROTOCOL: &str = "/distchat/relay/1";
+pub(crate) const PROTOCOL: &str = "/distchat/relay/2";
 /// How many tags a node can name, and of how many peers it is told.
 pub(crate) const MAX_TAGS: usize = 1024;
 pub(crate) const MAX_PEERS: usize = 256;
@@ -57,11 +57,19 @@ pub(crate) enum Request {
     },
     /// Is answered when there is news.
     Wait,
-    /// `keep` is in seconds. Without it, the relay keeps the item as long as it keeps any.
+    /// `keep` is in seconds. Without it, the relay keeps the item as long as it keeps any. Without a `lock`, nobody can
+    /// withdraw it.
     Deposit {
         tag: Tag,
         keep: Option<u32>,
+        lock: Option<Lock>,
         item: Item,
+    },
+    /// Deletes the tag's items with this key's lock, up to and including a position.
+    Withdraw {
+        tag: Tag,
+        key: WithdrawalKey,
+        through: u64,
     },
     Fetch {
         tag: Tag,
@@ -103,6 +111,8 @@ pub(crate) enum Response {
     News(News),
     /// The item is on disk.
     Deposited,
+    /// The items are gone from the disk.
+    Withdrawn,
     /// `last` is the position after which to fetch next.
     Page {
         items: List<Item, PAGE_ITEMS>,

@@ -43,7 +43,12 @@ fn longest_requests_fit_their_limit() {
     let tags = List::cut(vec![Tag([255; 32]); MAX_TAGS]);
     for request in [
         Request::Hello { token: Token([255; 15]), tags, port: Some(u16::MAX) },
-        Request::Deposit { tag: TAG, keep, item: Item::cut(vec![9; MAX_FRAME]) },
+        Request::Deposit {
+            tag: TAG,
+            keep,
+            lock: Some(distchat_crdt::relay::Lock([9; 32])),
+            item: Item::cut(vec![9; MAX_FRAME]),
+        },
         Request::File { tag: TAG, size: u64::MAX, request: part },
     ] {
         assert!(encode(&request).unwrap().len() <= MAX_REQUEST);

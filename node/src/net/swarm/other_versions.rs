@@ -70,10 +70,10 @@ mod tests {
     fn another_version_is_named_once_an_hour() {
         let mut foreign = VersionWarnings::default();
         let now = Instant::now();
-        let newer = protocols(&["/ipfs/id/1.0.0", "/distchat/sync/3"]);
+        let newer = protocols(&["/ipfs/id/1.0.0", "/distchat/sync/4"]);
         let warning = foreign.warning(now, "10.0.0.7", "distchat/9.9.9", &newer).unwrap();
         assert!(
-            warning.contains("10.0.0.7") && warning.contains("distchat/9.9.9") && warning.contains("/distchat/sync/3"),
+            warning.contains("10.0.0.7") && warning.contains("distchat/9.9.9") && warning.contains("/distchat/sync/4"),
             "{warning}"
         );
         assert_eq!(foreign.warning(now, "10.0.0.8", "distchat/9.9.9", &newer), None);

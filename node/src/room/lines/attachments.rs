@@ -1,5 +1,5 @@
 //! Files in threads. A file cannot be a reply, so its author's next message is a reply that [names it](attachment).
-//! This finds such *pairs*, by their text before any edit.
+//! This finds such *pairs*, by their text before any edit, or by their times once a text is erased.
 
 use distchat_crdt::{Key, kind};
 
@@ -28,7 +28,7 @@ pub(super) async fn fold(reader: &LineReader<'_>, view: &View, lines: &mut [Line
             }
             line.attachment = Some(Box::new(other));
         } else if line.body.is_deleted() || !other.body.is_deleted() {
-            // An older release may delete only the reply. The file is then a line like any other.
+            // A history may have a deletion of only the reply. The file is then a line like any other.
             line.attached_to = Some(other_key);
         }
     }
@@ -65,6 +65,9 @@ fn is_pair(file: &StoredMessage, reply: &StoredMessage) -> bool {
     }
     let (file_body, _) = kinds::decode(file.kind, file.key, file.author, &file.body);
     let (reply_body, _) = kinds::decode(reply.kind, reply.key, reply.author, &reply.body);
-    let Some(status) = file_body.file() else { return false };
-    status.file.caption.is_empty() && attachment::caption(reply_body.text(), &status.file.name).is_some()
+    // Messages that are signed together are one tick apart.
+    let are_signed_together = file.key.time.0 + 1 == reply.key.time.0;
+    let Some(status) = file_body.file() else { return file_body.is_deleted() && are_signed_together };
+    let names_file = attachment::caption(reply_body.text(), &status.file.name).is_some();
+    status.file.caption.is_empty() && (names_file || (reply_body.is_deleted() && are_signed_together))
 }

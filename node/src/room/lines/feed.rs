@@ -248,7 +248,7 @@ impl CommitReport {
             shared.changed_files.mark(slot.id.topic(), FileChange::Shared);
         }
         if slot.access.partner().is_some()
-            || messages.iter().any(|message| matches!(KindRole::of(message.kind()), KindRole::Mail))
+            || messages.iter().any(|message| matches!(KindRole::of(message.kind()), KindRole::Mail | KindRole::Erasure))
         {
             shared.mail.notify_one();
         }

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use distchat_crdt::{AuthorId, Key, Timestamp, kind};
+use distchat_crdt::{AuthorId, Key, Timestamp, file::ContentId, kind};
 
 use super::{
     Detail,
@@ -115,6 +115,15 @@ impl<'a> Span<'a> {
         }
         files.sort_by_key(|(_, stored)| std::cmp::Reverse(stored.file.key));
         Ok(files)
+    }
+
+    pub(crate) async fn is_file_erased(&self, content: ContentId) -> Result<bool, StoreError> {
+        for part in &self.parts {
+            if part.store.is_file_erased(part.number, content).await? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Returns the messages of a kind whose target is one of these keys, by target.

@@ -101,10 +101,9 @@ impl Room {
         let bodies = texts.iter().map(|text| kinds::non_empty_bytes(text.as_ref())).collect::<Result<Vec<_>, _>>()?;
         self.check_writable()?;
         let messages = self.post_for_user(kind::TEXT, bodies, token).await?;
-        let stored_bodies = messages.iter().map(Message::body);
-        let given_bodies = texts.iter().map(|text| text.as_ref().as_bytes());
         // A repeated token returns the messages of its first use.
-        if !stored_bodies.eq(given_bodies) {
+        let is_same = |(message, text): (&Message, &str)| has_body(message, text.as_bytes());
+        if messages.len() != texts.len() || !messages.iter().zip(texts.iter().map(AsRef::as_ref)).all(is_same) {
             return Err(RoomError::TokenReused);
         }
         Ok(messages.iter().map(|message| self.posted(message)).collect())
@@ -349,8 +348,13 @@ fn is_name_or_retraction(kind: u32) -> bool {
 
 /// Fails if a repeated token has returned another message than the one that was to be posted.
 pub(super) fn same_post(message: Message, kind: u32, body: &[u8]) -> Result<Message, RoomError> {
-    let is_same = message.kind() == kind && message.body() == body;
+    let is_same = message.kind() == kind && has_body(&message, body);
     if is_same { Ok(message) } else { Err(RoomError::TokenReused) }
+}
+
+/// Nothing can be compared of a message that was erased since.
+fn has_body(message: &Message, body: &[u8]) -> bool {
+    message.is_stand_in() || message.body() == body
 }
 
 /// Like [`same_post`] for a [`Post::Emoji`], whose body depends on the reactions at the time of each attempt.

@@ -11,6 +11,7 @@ use crate::{
 impl RoomTask {
     /// Reports a commit that has reached the disk, now or once it has its names. `from` is the peer that has sent it.
     pub(super) async fn on_stored(&mut self, messages: &[Message], from: Option<Peer>) -> Result<(), RoomFailure> {
+        self.note_stored_revisions(messages);
         self.name_wait.add(messages);
         match from {
             Some(_) => self.announce_named().await,

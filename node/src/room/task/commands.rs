@@ -104,6 +104,13 @@ impl RoomTask {
                 self.show_status();
                 reply.send(Ok(())).ok();
             }
+            RoomCommand::SignErasures { reply } => {
+                self.slot.store.settle().await?;
+                self.may_have_unerased = true;
+                self.post_queued().await?;
+                self.commits.defer(reply, ());
+                self.handle_written().await?;
+            }
             RoomCommand::HasHoles { from_ms, until_ms, reply } => {
                 let times = from_ms..until_ms;
                 let has_holes = self.replica.room().holes().any(|claim| times.contains(&claim.key.time.millis()));

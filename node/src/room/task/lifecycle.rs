@@ -72,6 +72,7 @@ impl RoomTask {
             synced: resumed.synced,
             frontier,
             introduction: Introduction::default(),
+            may_have_unerased: true,
             pause,
             activity: Activity::new(),
             receipt_watch_due: Duration::ZERO,

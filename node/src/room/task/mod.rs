@@ -18,6 +18,7 @@ mod commands;
 mod commits;
 mod conversation;
 mod early_frames;
+mod erasures;
 mod lifecycle;
 mod members;
 mod name_wait;
@@ -95,6 +96,8 @@ pub(super) struct RoomTask {
     frontier: Frontier,
     /// Decides when the user's display name is sent.
     introduction: Introduction,
+    /// Whether the store is to be asked for own messages that wait for their erasure.
+    may_have_unerased: bool,
     /// Decides when the room refuses new messages.
     pause: Pause,
     /// Decides when an idle room falls asleep.
@@ -177,6 +180,7 @@ impl RoomTask {
     /// Merges all posts that commands have queued. They make one commit. A peer checks only the last one's signature,
     /// because each message contains the hash of the one before.
     async fn post_queued(&mut self) -> Result<(), RoomFailure> {
+        self.queue_erasures().await?;
         if self.posts.is_empty() {
             return Ok(());
         }

@@ -8,7 +8,7 @@ use crate::{
 };
 
 /// One entry for each posted message, in order. A caller is in the entry of their last message. The entries of their
-/// other messages are `None`, and so is that of a name which the task has added.
+/// other messages are `None`, and so is that of a name or an erasure which the task has added.
 #[derive(Default)]
 pub(super) struct Posters(Vec<Option<Poster>>);
 

@@ -14,6 +14,7 @@ use crate::{
         RoomFailure,
         slot::{KindAndBody, Poster},
     },
+    store::NewRevision,
 };
 
 #[derive(Default)]
@@ -43,6 +44,15 @@ impl PostQueue {
 
     pub(super) fn bodies(&self) -> impl Iterator<Item = &Vec<u8>> {
         self.queued.iter().map(|post| &post.body)
+    }
+
+    pub(super) fn revisions(&self) -> Vec<NewRevision> {
+        self.queued.iter().filter_map(|post| NewRevision::of(post.kind, &post.body)).collect()
+    }
+
+    /// Adds a post that no caller waits for.
+    pub(super) fn push_for_node(&mut self, kind: u32, body: Vec<u8>) {
+        self.queued.push(QueuedPost { kind, body, poster: None });
     }
 
     fn push(&mut self, posts: Vec<KindAndBody>, poster: Poster) {
@@ -88,7 +98,7 @@ impl RoomTask {
             return;
         }
         if let Ok((kind, body)) = kinds::encode(&Post::Nick { nick }) {
-            self.posts.queued.push(QueuedPost { kind, body, poster: None });
+            self.posts.push_for_node(kind, body);
         }
     }
 

@@ -7,6 +7,7 @@
 mod gaps;
 mod moves;
 pub(super) mod relay;
+pub(super) mod withdrawals;
 
 use std::ops::RangeInclusive;
 

@@ -3,12 +3,14 @@
 //! The invariant: once a room has a row in `mailbox`, each own message of the last 30 days is in that mailbox or in `outbox`.
 //! Both tables are in the history, so after a restore, a repair or `forget` they never skip messages that it lacks.
 
+use std::ops::RangeInclusive;
+
 use distchat_crdt::{Key, Timestamp, kind};
 use rusqlite::{Connection, OptionalExtension, Transaction, TransactionBehavior, params};
 
 use super::{MessageLocation, enqueue};
 use crate::{
-    model::kinds::ADDED,
+    model::{day::Day, kinds::ADDED},
     store::{RoomNo, Store, error::StoreError, layout::IN_KIND_INDEX, rows::at},
     util::time::now_ms,
 };
@@ -35,11 +37,21 @@ fn renew_own_additions(conn: &Connection, room: RoomNo) -> Result<(), StoreError
     Ok(())
 }
 
+/// Puts the own messages of these times into the outbox: the recent ones, and all names and *added* messages.
+fn enqueue_own(conn: &Connection, room: RoomNo, times: RangeInclusive<Timestamp>) -> Result<(), StoreError> {
+    let enqueue = "INSERT OR IGNORE INTO outbox (room, time, id) SELECT room, time, id FROM message
+        INDEXED BY message_own WHERE room = ? AND own = 1 AND time BETWEEN ? AND ? AND (time >= ? OR kind IN (?, ?))";
+    let [first, last, recent] = [*times.start(), *times.end(), recent_since()].map(|time| time.0.cast_signed());
+    conn.execute(enqueue, params![room.0, first, last, recent, kind::NICK, ADDED])?;
+    Ok(())
+}
+
 /// A room's mailbox, and whether anything waits for it. Every exchange with a relay needs this, so periods cache it.
 #[derive(Clone, Copy)]
 pub(super) struct MailState {
     mailbox: Option<MailboxRow>,
     pub(super) has_outbox: bool,
+    pub(super) has_withdrawals: bool,
 }
 
 /// A room's row in the table `mailbox`.
@@ -67,6 +79,7 @@ impl Store {
             Ok(MailState {
                 mailbox,
                 has_outbox: conn.prepare_cached("SELECT 1 FROM outbox WHERE room = ?")?.exists([room.0])?,
+                has_withdrawals: conn.prepare_cached("SELECT 1 FROM withdrawal WHERE room = ?")?.exists([room.0])?,
             })
         })
         .await
@@ -94,10 +107,19 @@ impl Store {
             // The columns are `room`, `id`, `position` and `nick_ms`. Nothing is inserted if the room is gone.
             let begin = "INSERT OR REPLACE INTO mailbox SELECT no, ?, 0, ? FROM room WHERE no = ?";
             tx.execute(begin, [mailbox.cast_signed(), now_ms().cast_signed(), room.0])?;
-            let enqueue = "INSERT OR IGNORE INTO outbox (room, time, id) SELECT room, time, id FROM message
-                INDEXED BY message_own WHERE room = ? AND own = 1 AND (time >= ? OR kind = ?)";
-            tx.execute(enqueue, params![room.0, recent_since().0.cast_signed(), kind::NICK])?;
-            renew_own_additions(&tx, room)?;
+            enqueue_own(&tx, room, Timestamp(0)..=Timestamp::MAX)?;
+            Ok(tx.commit()?)
+        })
+        .await
+    }
+
+    /// Like [`Self::begin_mailbox`], for the own messages of a day whose items are about to be withdrawn.
+    pub(crate) async fn deposit_day_again(&self, room: RoomNo, day: Day) -> Result<(), StoreError> {
+        self.on_writer(move |conn| {
+            let tx = Transaction::new_unchecked(conn, TransactionBehavior::Immediate)?;
+            if has_mailbox(&tx, room)? {
+                enqueue_own(&tx, room, day.first()..=day.last())?;
+            }
             Ok(tx.commit()?)
         })
         .await
@@ -112,6 +134,7 @@ impl Store {
             let tx = Transaction::new_unchecked(conn, TransactionBehavior::Immediate)?;
             tx.execute("DELETE FROM mailbox WHERE room = ?", [room.0])?;
             tx.execute("DELETE FROM outbox WHERE room = ?", [room.0])?;
+            tx.execute("DELETE FROM withdrawal WHERE room = ?", [room.0])?;
             Ok(tx.commit()?)
         })
         .await
@@ -156,10 +179,10 @@ impl Store {
         self.on_writer(move |conn| Ok(conn.execute(advance, [position.cast_signed(), room.0]).map(drop)?)).await
     }
 
-    /// Whether a mailbox has taken all recent own messages of a room.
+    /// Whether a mailbox has taken all recent own messages of a room, and none that is erased.
     pub(crate) async fn is_all_deposited(&self, room: RoomNo) -> Result<bool, StoreError> {
         let state = self.mail_state(room).await?;
-        Ok(state.mailbox.is_some() && !state.has_outbox)
+        Ok(state.mailbox.is_some() && !state.has_outbox && !state.has_withdrawals)
     }
 
     /// Whether a mailbox has taken each of these own messages: the room has one, and the message is recent and not in the

@@ -180,6 +180,8 @@ impl Driver {
         match (&mut self.state, self.commit_failure.clone()) {
             (HistoryState::Open(writer), None) => {
                 writer.commit(group);
+                // A period has no other connection to wait for.
+                writer.clear_log_if_planned();
                 self.commit_failure = writer.take_failure(ROOM);
             }
             (_, failure) => {

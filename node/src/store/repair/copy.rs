@@ -22,6 +22,8 @@ pub(super) fn write(conn: &Connection, to: &Path) -> io::Result<()> {
     schema::create_private(to)?;
     // A relative name could begin with `file:`, which SQLite takes for a URI.
     let name = std::path::absolute(to)?;
+    // The copy inherits this. It may become a history, whose pages must have no leftovers of texts that are erased later.
+    conn.pragma_update(None, "secure_delete", true).map_err(io::Error::other)?;
     conn.execute("VACUUM INTO CAST(? AS TEXT)", [name.as_os_str().as_encoded_bytes()]).map_err(|error| {
         let text = error.to_string();
         match StoreError::from(error) {

@@ -19,6 +19,7 @@ use super::audit::{Walk, all_keys};
 use crate::store::{
     RoomNo, authors,
     checksums::{self, Checksums, RowChange},
+    erasures,
     error::StoreError,
     keys,
     query::{self, BAD_COLUMN, mark_own},
@@ -111,6 +112,9 @@ pub(crate) fn rewrite(
         tx.execute(delete, params![room.0, time, id])?;
         mended.aside += 1;
     }
+    for erasure in walk.erasures.values() {
+        erasures::restore(&tx, room, erasure)?;
+    }
     mark_own(&tx, room, own)?;
 
     let sums = derive(&tx, room, walk)?;
@@ -132,6 +136,7 @@ fn correct(conn: &Connection, room: RoomNo, row: &Key) -> Result<(), StoreError>
     let id = row.id.0;
     let message = query::bytes(conn, room, row)?.and_then(|bytes| Message::decode(&bytes).ok());
     let message = message.ok_or_else(|| StoreError::damaged("a message that was read cannot be found again"))?;
+    let message = message.clone().for_key(row).unwrap_or(message);
     let key = message.key();
     let seq = message.seq().cast_signed();
     let body_at = message.body_at() as i64;

@@ -6,7 +6,7 @@
 use std::{borrow::Cow, collections::BTreeSet, path::PathBuf};
 
 use distchat_crdt::{
-    AuthorId, Content, KEY_LEN, Key, RoomName, Timestamp,
+    AuthorId, Content, KEY_LEN, Key, Message, RoomName, Timestamp,
     clock::FUTURE_LIMIT_MS,
     file::Manifest,
     kind::{self, NICK},
@@ -68,7 +68,26 @@ pub(super) struct Text {
     pub(super) document: Option<String>,
     /// The line that it edits or retracts.
     revises: Option<Key>,
+    /// The message that it erases.
+    pub(super) erases: Option<Key>,
     pub(super) is_file: bool,
+}
+
+impl Text {
+    pub(super) fn of(reader: &RoomReader<'_>, message: &Message) -> Result<Self, StoreError> {
+        let kind = message.kind();
+        let text = searchable_text(kind, message.body()).filter(|_| !message.is_stand_in());
+        let mut document = text.map(|text| tokens::document(reader.room, &message.author(), &text));
+        let revises = if KindRole::of(kind).is_revision() { kinds::target(message) } else { None };
+        // An edit of a file replaces only its caption. The file must still be found by its name.
+        if let Some(line) = revises
+            && let Some(file) = files::as_shared(reader, line)?
+        {
+            document = document.map(|caption| tokens::with_name(caption, &file.name));
+        }
+        let erases = message.stand_in().map(|stand_in| stand_in.key());
+        Ok(Self { key: message.key(), document, revises, erases, is_file: kind == kind::FILE })
+    }
 }
 
 /// The source of the messages, and where to report damage.
@@ -185,24 +204,8 @@ impl History {
         max_bytes: usize,
     ) -> Result<Option<Vec<Text>>, StoreError> {
         self.read_room(room, move |reader| {
-            let texts = query::read_as(reader, &keys, max_bytes, |key, bytes| {
-                let message = reader.decode(key, bytes)?;
-                let kind = message.kind();
-                let body = message.body();
-                let document = searchable_text(kind, body).map(|text| tokens::document(room, &message.author(), &text));
-                let revises = if KindRole::of(kind).is_revision() { kinds::target(&message) } else { None };
-                Some(Text { key: *key, document, revises, is_file: kind == kind::FILE })
-            })?;
-            // An edit of a file replaces only its caption. The file must still be found by its name.
-            let add_file_name = |(_, mut text): (Key, Text)| {
-                if let Some(line) = text.revises
-                    && let Some(file) = files::as_shared(reader, line)?
-                {
-                    text.document = text.document.map(|caption| tokens::with_name(caption, &file.name));
-                }
-                Ok(text)
-            };
-            texts.into_iter().map(add_file_name).collect()
+            let messages = query::read_as(reader, &keys, max_bytes, |key, bytes| reader.decode(key, bytes))?;
+            messages.iter().map(|(_, message)| Text::of(reader, message)).collect()
         })
     }
 

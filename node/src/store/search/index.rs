@@ -218,8 +218,13 @@ impl Index {
     /// Returns the document without the name of its file, if it was taken in without the name.
     fn without_name<'a>(&self, place: i64, document: &'a str) -> rusqlite::Result<Option<&'a str>> {
         let Some(caption) = tokens::without_name(document) else { return Ok(None) };
+        Ok(if self.has_name(place)? { None } else { Some(caption) })
+    }
+
+    /// Whether the words at a place include the name of a file.
+    pub(super) fn has_name(&self, place: i64) -> rusqlite::Result<bool> {
         let with_name = self.find(&format!("\"{}\"", tokens::NAME), (place, place), 1)?;
-        Ok(with_name.is_empty().then_some(caption))
+        Ok(!with_name.is_empty())
     }
 
     /// Empties the write-ahead log, if it may have words that were erased.

@@ -83,6 +83,9 @@ impl Indexer {
             Err(error) => return tracing::error!(%error, "the search indexer cannot start"),
         };
         loop {
+            if !self.marks.erased().is_empty() {
+                self.ready_since.get_or_insert_with(Instant::now);
+            }
             let step_due = self.step_due();
             let due = [self.take_in_due(), step_due].into_iter().flatten().min();
             // Queued tasks come before work that is due.
@@ -131,7 +134,7 @@ impl Indexer {
                 Ok(Some(IndexerTask::Panic)) => panic!("as the test wants"),
             }
         }
-        if !self.waiting.is_empty() {
+        if !self.waiting.is_empty() || !self.marks.erased().is_empty() {
             self.attempt(Self::take_in);
         }
     }
@@ -241,9 +244,16 @@ impl Indexer {
         Ok(())
     }
 
+    fn drop_erased_words(&mut self) -> Result<(), IndexError> {
+        self.open()?;
+        let Some(builder) = &mut self.builder else { return Ok(()) };
+        let erased = self.marks.erased().take();
+        builder.drop_words(&erased)
+    }
+
     /// Takes in the waiting messages.
     fn take_in(&mut self) -> Result<(), IndexError> {
-        self.open()?;
+        self.drop_erased_words()?;
         self.ready_since = None;
         let waiting = std::mem::take(&mut self.waiting);
         let Some(builder) = &mut self.builder else { return Ok(()) };
@@ -268,6 +278,7 @@ impl Indexer {
     }
 
     fn step(&mut self) -> Result<(), IndexError> {
+        self.drop_erased_words()?;
         self.take_up_marks()?;
         let Some(builder) = &mut self.builder else { return Ok(()) };
         builder.step(&self.history)
@@ -300,6 +311,15 @@ impl Indexer {
         if matches!(trouble, IndexError::History(StoreError::Closed)) {
             self.pause_until = Some(Instant::now() + PAUSE);
             return false;
+        }
+        if matches!(trouble, IndexError::ErasedWords) {
+            // The words may have come while the erasure was read.
+            if self.marks.erased().is_empty()
+                && let Some(path) = &self.path
+            {
+                index::remove(path);
+            }
+            return true;
         }
         let is_damaged = trouble.is_damage();
         if is_damaged {

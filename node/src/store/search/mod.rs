@@ -7,6 +7,7 @@
 //!
 //! A period has an index of its own, in memory and without a thread. That index catches up when it is searched.
 
+mod erased;
 mod find;
 mod history;
 mod index;
@@ -36,6 +37,8 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::RoomNo;
 use crate::model::{error::SearchError, kinds::KindRole, search::Indexing};
+use erased::ErasedQueue;
+pub(super) use erased::ErasedWords;
 pub(crate) use history::StoredHit;
 #[cfg(test)]
 pub(super) use history::hit_query;
@@ -66,7 +69,7 @@ type SearchReply = oneshot::Sender<Result<StoredHits, SearchError>>;
 enum IndexerTask {
     /// Messages of a room are on disk. `revises` says whether an edit or a retraction is among them.
     Committed { room: RoomNo, keys: Vec<Key>, revises: bool },
-    /// A room was marked. Wakes the indexer.
+    /// A room was marked, or words were erased. Wakes the indexer.
     Marked,
     /// Search for lines with these words.
     Find { question: ParsedQuery, limit: usize, reply: SearchReply },
@@ -106,17 +109,27 @@ struct Marks {
     last_commit: AtomicU64,
     /// Rooms with messages that the indexer was not told of.
     rooms: Mutex<BTreeSet<RoomNo>>,
+    erased: Mutex<ErasedQueue>,
 }
 
 impl Marks {
     fn new() -> Self {
-        Self { started: Instant::now(), last_commit: AtomicU64::new(0), rooms: Mutex::default() }
+        Self {
+            started: Instant::now(),
+            last_commit: AtomicU64::new(0),
+            rooms: Mutex::default(),
+            erased: Mutex::default(),
+        }
     }
 
     /// The lock is only held briefly, and nothing can panic meanwhile. So the data is intact even if the lock is
     /// poisoned.
     fn rooms(&self) -> MutexGuard<'_, BTreeSet<RoomNo>> {
         self.rooms.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn erased(&self) -> MutexGuard<'_, ErasedQueue> {
+        self.erased.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn take_rooms(&self) -> BTreeSet<RoomNo> {
@@ -150,6 +163,20 @@ impl Search {
         let marks = Arc::new(Marks::new());
         let indexer = Indexer::new(None, history, marks.clone(), Pace::default());
         Self { mode: IndexerMode::OnDemand(Arc::new(Mutex::new(indexer))), marks }
+    }
+
+    /// Gives the indexer the words of messages that were just erased on disk. Does not block.
+    pub(super) fn erased(&self, all_words: Vec<ErasedWords>) {
+        if all_words.is_empty() {
+            return;
+        }
+        for words in all_words {
+            self.marks.erased().add(words);
+        }
+        if let IndexerMode::Thread(queue) = &self.mode {
+            // If the queue is full, the indexer is awake anyway.
+            let _ = queue.try_send(IndexerTask::Marked);
+        }
     }
 
     /// Tells the indexer of a room's messages that are on disk. Does not block.

@@ -10,7 +10,7 @@ use rusqlite::ErrorCode;
 use thiserror::Error;
 
 use super::{
-    StoredHits,
+    ErasedWords, StoredHits,
     find::find,
     history::History,
     index::{Index, Tally},
@@ -36,6 +36,9 @@ pub(super) enum IndexError {
     /// It has taken in messages that are not in the history, or its tally is wrong.
     #[error("it does not match the history")]
     Mismatch,
+    /// It has the words of an erased message, and nobody knows any more which they are.
+    #[error("it has erased words")]
+    ErasedWords,
 }
 
 impl IndexError {
@@ -159,6 +162,25 @@ impl IndexBuilder {
             }
         }
         Ok(())
+    }
+
+    /// Removes the words of erased messages.
+    pub(super) fn drop_words(&mut self, erased: &[ErasedWords]) -> Result<(), IndexError> {
+        if erased.is_empty() {
+            return Ok(());
+        }
+        for ErasedWords { room, key, document } in erased {
+            if let Some(place) = self.index.place_of_words(*room, *key)? {
+                self.drop_document(place, document)?;
+            }
+        }
+        Ok(self.index.clear_log()?)
+    }
+
+    fn drop_document(&mut self, place: i64, document: &str) -> Result<(), IndexError> {
+        self.index.erase(place, document)?;
+        // The document of a caption lacks the name of its file, if that was erased before.
+        if self.index.has_name(place)? { Err(IndexError::ErasedWords) } else { Ok(()) }
     }
 
     /// Whether there is anything to catch up with.
@@ -345,7 +367,12 @@ impl IndexBuilder {
             if let Some(place) = self.index.place_of_words(number, key)?
                 && let Some(old) = read_document(history, number, key)?
             {
-                self.index.erase(place, &old)?;
+                self.drop_document(place, &old)?;
+            }
+        }
+        for erased in texts.iter().filter_map(|text| text.erases) {
+            if self.index.place_of_words(number, erased)?.is_some() {
+                return Err(IndexError::ErasedWords);
             }
         }
         // A new caption that arrived before its file was taken in without the file's name.
@@ -357,6 +384,7 @@ impl IndexBuilder {
                 self.index.add_name(place, &named)?;
             }
         }
+        let Some(room) = self.rooms.get_mut(&number) else { return Ok((Vec::new(), 0)) };
         room.taken_in = self.index.take_in(number, &room.name, &texts)?;
         self.index.clear_log()?;
         let read = keys.partition_point(|key| *key >= last);

@@ -17,10 +17,12 @@ use self::group::Group;
 use super::{
     Job, RoomNo, apply,
     disk::{self, Disk},
+    erasures::Erased,
     error::StoreError,
     guard::{DamageRetry, catch_panic, roll_back_on_panic},
     queue::{Queued, WriterTask},
     repair::{file_watch::FileWatch, salvage},
+    schema,
     search::Search,
 };
 
@@ -29,6 +31,16 @@ use super::{
 pub(super) const MAX_GROUP_BYTES: usize = 4 << 20;
 /// How often the writer looks at its queue while it gathers a burst.
 const GATHER_POLL: Duration = Duration::from_millis(5);
+
+/// How long the log keeps erased texts. Many erasures in a row then share the cost of emptying it.
+const LOG_CLEARING_DELAY: Duration = Duration::from_millis(500);
+/// How long emptying the log waits for readers. Commits wait meanwhile.
+const READERS_WAIT: Duration = Duration::from_millis(20);
+
+/// Whether a history that is not open has a write-ahead log with content. A clean end leaves none.
+pub(super) fn has_log(path: &Path) -> bool {
+    std::fs::metadata(salvage::beside(path, "-wal")).is_ok_and(|log| log.len() > 0)
+}
 
 /// The writing connection, on its thread.
 pub(super) struct StoreWriter {
@@ -43,6 +55,8 @@ pub(super) struct StoreWriter {
     retry: DamageRetry,
     /// Told of every commit that is on disk.
     search: Search,
+    /// When the write-ahead log is to be emptied, because it may have erased texts.
+    log_clearing_due: Option<Instant>,
 }
 
 impl StoreWriter {
@@ -54,12 +68,21 @@ impl StoreWriter {
         retry: DamageRetry,
         search: Search,
     ) -> Self {
-        Self { conn, path: path.map(Path::to_owned), failed_rooms: HashMap::new(), disk, file_watch, retry, search }
+        Self {
+            conn,
+            path: path.map(Path::to_owned),
+            failed_rooms: HashMap::new(),
+            disk,
+            file_watch,
+            retry,
+            search,
+            log_clearing_due: None,
+        }
     }
 
     /// Works until the queue is closed and empty.
     pub(super) fn run(mut self, mut queue: mpsc::Receiver<WriterTask>) {
-        while let Some(first) = queue.blocking_recv() {
+        while let Some(first) = self.next_task(&mut queue) {
             let (commits, other_task) = gather(first, &mut queue);
             self.commit(commits);
             if let Some(task) = other_task {
@@ -67,6 +90,50 @@ impl StoreWriter {
             }
         }
         self.finish();
+    }
+
+    /// Waits for a task, and empties the log meanwhile when that is due.
+    fn next_task(&mut self, queue: &mut mpsc::Receiver<WriterTask>) -> Option<WriterTask> {
+        while let Some(due) = self.log_clearing_due {
+            if due > Instant::now() {
+                // A runtime with only a timer costs microseconds, and can always be built.
+                let Ok(timer) = tokio::runtime::Builder::new_current_thread().enable_time().build() else { break };
+                if let Ok(task) = timer.block_on(async { tokio::time::timeout_at(due.into(), queue.recv()).await }) {
+                    return task;
+                }
+            }
+            self.clear_log_if_planned();
+        }
+        queue.blocking_recv()
+    }
+
+    pub(super) fn plan_to_clear_log(&mut self) {
+        self.log_clearing_due.get_or_insert_with(|| Instant::now() + LOG_CLEARING_DELAY);
+    }
+
+    /// Empties the log if it may have erased texts. If a reader or the disk prevents that, it is planned again.
+    pub(super) fn clear_log_if_planned(&mut self) {
+        if self.log_clearing_due.take().is_none() {
+            return;
+        }
+        match self.clear_log() {
+            Ok(true) => {}
+            Ok(false) => self.plan_to_clear_log(),
+            Err(error) => {
+                tracing::debug!(%error, "the history's log is not emptied yet");
+                self.plan_to_clear_log();
+            }
+        }
+    }
+
+    /// Returns `false` if a reader still needs the log.
+    fn clear_log(&self) -> Result<bool, StoreError> {
+        // A checkpoint must not move messages into a file that was deleted or replaced.
+        self.file_watch.check(&self.conn)?;
+        self.conn.busy_timeout(READERS_WAIT)?;
+        let is_busy = self.conn.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |row| row.get::<_, bool>(0));
+        self.conn.busy_timeout(schema::BUSY)?;
+        Ok(!is_busy?)
     }
 
     /// Does a task other than a commit.
@@ -107,7 +174,8 @@ impl StoreWriter {
             return;
         }
         match self.retry.run(|| self.write(&group)) {
-            Ok(()) => {
+            Ok(erased) => {
+                self.note_written(&group, erased);
                 for queued in group {
                     queued.finish(Ok(()));
                 }
@@ -142,7 +210,8 @@ impl StoreWriter {
             } else if is_only_commit {
                 Err(error.clone())
             } else {
-                self.write(std::slice::from_ref(&queued))
+                let group = std::slice::from_ref(&queued);
+                self.write(group).map(|erased| self.note_written(group, erased))
             };
             if let Err(error) = &result {
                 let of_disk = error.is_of_disk();
@@ -159,24 +228,32 @@ impl StoreWriter {
         }
     }
 
-    fn write(&self, group: &[Queued]) -> Result<(), StoreError> {
-        let write = |conn: &Connection| -> Result<(), StoreError> {
+    fn write(&self, group: &[Queued]) -> Result<Erased, StoreError> {
+        let write = |conn: &Connection| -> Result<Erased, StoreError> {
             let tx = Transaction::new_unchecked(conn, TransactionBehavior::Immediate)?;
-            apply::apply(&tx, group.iter().map(|queued| &queued.job))?;
-            Ok(tx.commit()?)
+            let erased = apply::apply(&tx, group.iter().map(|queued| &queued.job))?;
+            tx.commit()?;
+            Ok(erased)
         };
         self.file_watch.check(&self.conn)?;
-        roll_back_on_panic(&self.conn, write).map_err(|error| error.at(self.path.as_deref()))?;
+        let erased = roll_back_on_panic(&self.conn, write).map_err(|error| error.at(self.path.as_deref()))?;
         match self.file_watch.check(&self.conn) {
             // The files were moved during the transaction. The rescue copy was made afterwards, so the commits are safe.
             Err(StoreError::Displaced { copy: Ok(_), .. }) => {}
             checked => checked?,
         }
-        // Notify the search index before the callers, so that a message can be found as soon as it is acknowledged.
+        Ok(erased)
+    }
+
+    /// Tells the search index. This comes before the callers are told, so that a message can be found once it is acknowledged.
+    fn note_written(&mut self, group: &[Queued], erased: Erased) {
+        if erased.is_any {
+            self.plan_to_clear_log();
+        }
+        self.search.erased(erased.words);
         for Queued { job, .. } in group {
             self.search.committed(job.room, &job.commit.messages);
         }
-        Ok(())
     }
 
     /// Moves the log into the database file, so that users can copy a single file.

@@ -26,11 +26,38 @@ function onSwipe(element, turn) {
   });
 }
 
+/**
+ * Calls `onGone` for each picture that leaves the list, and that the program no longer has: it was deleted, or has expired.
+ * @type {(list: Element, pictures: HTMLImageElement[], onGone: (picture: HTMLImageElement) => void, closed: AbortSignal) => void}
+ */
+function watchForGone(list, pictures, onGone, closed) {
+  const unchecked = new Set(pictures);
+  const observer = new MutationObserver(() => {
+    const listed = new Set(picturesIn(list).map((picture) => picture.src));
+    for (const picture of unchecked) {
+      if (listed.has(picture.src)) continue;
+      unchecked.delete(picture);
+      // The transcript also drops what is far from the screen.
+      const isStillThere = fetch(picture.src, { method: "HEAD" }).then(
+        ({ ok }) => ok,
+        () => false,
+      );
+      void isStillThere.then((isThere) => {
+        if (!isThere && !closed.aborted) onGone(picture);
+      });
+    }
+  });
+  observer.observe(list, { childList: true, subtree: true });
+  closed.addEventListener("abort", () => observer.disconnect());
+}
+
+/** @type {(list: Element) => HTMLImageElement[]} */
+const picturesIn = (list) => /** @type {HTMLImageElement[]} */ ([...list.querySelectorAll(".picture img")]);
+
 /** @param {HTMLImageElement} first */
 export function view(first) {
-  const pictures = /** @type {HTMLImageElement[]} */ ([
-    ...(first.closest("#panel") ?? byId("log")).querySelectorAll(".picture img"),
-  ]);
+  const list = first.closest("#panel") ?? byId("log");
+  const pictures = picturesIn(list);
   let at = pictures.indexOf(first);
   if (at < 0) return;
   const stage = h("div", { class: "stage", tabindex: -1, autofocus: true });
@@ -40,7 +67,7 @@ export function view(first) {
   const previous = button("‹", () => turn(-1), { class: "icon", "aria-label": "Previous image" });
   const next = button("›", () => turn(1), { class: "icon", "aria-label": "Next image" });
   const steps = h("div", { class: "between", hidden: pictures.length === 1 }, previous, place, next);
-  const { closed } = openDialog(first.alt, stage, h("div", { class: "between" }, original, steps, download));
+  const { close, closed } = openDialog(first.alt, stage, h("div", { class: "between" }, original, steps, download));
 
   /** @param {number} step */
   function turn(step) {
@@ -58,6 +85,18 @@ export function view(first) {
     next.setAttribute("aria-disabled", String(at === pictures.length - 1));
   }
 
+  /** @param {HTMLImageElement} picture */
+  function remove(picture) {
+    const index = pictures.indexOf(picture);
+    if (index === at) {
+      stage.replaceChildren();
+      return close();
+    }
+    pictures.splice(index, 1);
+    if (index < at) at -= 1;
+    turn(0);
+  }
+
   /** @param {KeyboardEvent} event */
   const press = (event) => {
     const step = { ArrowLeft: -1, ArrowRight: 1, Home: -at, End: pictures.length - 1 - at }[event.key];
@@ -67,6 +106,7 @@ export function view(first) {
   };
   document.addEventListener("keydown", press, { signal: closed });
   onSwipe(stage, turn);
+  watchForGone(list, pictures, remove, closed);
   byId("dialog").classList.add("viewer");
   closed.addEventListener("abort", () => byId("dialog").classList.remove("viewer"));
   turn(0);

@@ -3,7 +3,7 @@
 import { call } from "../connection.js";
 import { openDialog, qrCode, whileOpen } from "../dialogs.js";
 import { button, h, toast, update } from "../dom.js";
-import { COPIES_STAY, shortKey } from "../words.js";
+import { shortKey } from "../words.js";
 
 /** @import { GuestList, HostingStatus, ListedGuest } from "../types.js" */
 
@@ -73,10 +73,9 @@ function askToDelete({ author, name }) {
     await call("remove-guest", { author });
     await deleteAll();
   };
-  const copiesStay = `This cannot be undone. ${COPIES_STAY}`;
   openDialog(
     "Delete all messages of this guest?",
-    h("p", {}, "All messages of ", named(name), " are deleted for everybody. ", copiesStay),
+    h("p", {}, "All messages of ", named(name), " are deleted for everybody. This cannot be undone."),
     h(
       "div",
       { class: "buttons" },

@@ -61,14 +61,13 @@ pub(crate) async fn download(
     let range = part.unwrap_or(0..size);
 
     let encoded_name: String = status.file.name.bytes().map(|byte| format!("%{byte:02X}")).collect();
-    let room_forgets = site.web.hub.profile_state().lifetime(room.name()).is_some();
-    let caching = if room_forgets { "no-store" } else { "private, max-age=600" };
     let headers = [
         (header::CONTENT_TYPE, media_type.to_owned()),
         (header::CONTENT_LENGTH, (range.end - range.start).to_string()),
         (header::CONTENT_DISPOSITION, format!("{disposition}; filename*=UTF-8''{encoded_name}")),
         (header::CONTENT_SECURITY_POLICY, "sandbox; default-src 'none'; style-src 'unsafe-inline'".to_owned()),
-        (header::CACHE_CONTROL, caching.to_owned()),
+        // The file may be deleted, or disappear.
+        (header::CACHE_CONTROL, "no-store".to_owned()),
         (header::ACCEPT_RANGES, "bytes".to_owned()),
         (header::ETAG, etag),
     ];

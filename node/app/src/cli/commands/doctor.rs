@@ -30,13 +30,11 @@ pub(crate) struct Doctor {
 impl Doctor {
     /// Examines the machine. `node` is started only to test relays.
     pub(in crate::cli) async fn run(&self, node: Builder, json: bool) -> Result<(), Problem> {
-        let mut config = node.clone();
-        config.connect.extend(self.addresses.iter().cloned());
         let mut progress = |doing: &str| {
             // If this fails, nobody reads the progress.
             let _ = writeln!(std::io::stderr().lock(), "* {}", escape::visible(doing));
         };
-        let findings = Box::pin(doctor::examine(config, node, &mut progress)).await;
+        let findings = Box::pin(doctor::examine(node, &self.addresses, &mut progress)).await;
         let text = if json {
             findings.iter().map(|finding| doctor::json(finding) + "\n").collect()
         } else {

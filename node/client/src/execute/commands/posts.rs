@@ -19,13 +19,11 @@ use crate::features::team::{hiding, mentions};
 use crate::features::{catch_up, devices};
 use crate::model::command::{Command, KEY_CHOSEN_LATER};
 use crate::model::question::{Consent, Question, addressee, new_key};
-use crate::model::report::{COPIES_STAY, Report};
+use crate::model::report::{Report, copies_warning};
 use crate::rpc::{Client, Problem, Room};
 
-/// How many characters are quoted of a message that was edited or deleted.
-const OLD_TEXT_EXCERPT: usize = 200;
-/// How many characters are quoted to identify any other message.
-const SHORT_EXCERPT: usize = 40;
+/// How many characters are quoted to identify a message.
+const EXCERPT_CHARS: usize = 40;
 /// How long a computer whose clock was never set waits for a peer, who tells it the time.
 const CLOCK_WAIT: Duration = Duration::from_secs(3);
 
@@ -131,7 +129,7 @@ async fn post_in(run: &mut Run, room: &Room, mut post: Post, id: Option<&str>) -
 /// Asks whether an edit or a deletion is meant for this line.
 fn question_of_latest(post: Post, latest: &Line) -> Question {
     let verb = if matches!(post, Post::Edit { .. }) { "change" } else { "delete" };
-    let prompt = format!("{verb} your message \"{}\"?", excerpt(latest, SHORT_EXCERPT));
+    let prompt = format!("{verb} your message \"{}\"?", excerpt(latest));
     let unchanged = format!("nothing was changed; a script needs --id, here --id {}", latest.key.id.short());
     let consent = Consent::RequiredInTime { fallback: "nothing is changed" };
     let question = Question::yes_or_no(prompt, consent).unchanged(unchanged).without_yes_flag();
@@ -214,26 +212,21 @@ async fn post_message(run: &mut Run, to: &RoomName, text: String) -> Result<(), 
 fn confirmation(post: &Post, target: &Line) -> Option<String> {
     let done = DefaultTarget::of(post).past_participle?;
     let id = target.key.id.short();
-    if post.is_revision() && target.hidden_by.is_some() {
-        let is_edit = matches!(post, Post::Edit { .. });
-        let visibility = if is_edit { ", but stays hidden until an admin shows it again" } else { "" };
-        return Some(format!("message {id} is {done}{visibility}; {COPIES_STAY}"));
-    }
     if post.is_revision() {
-        return Some(format!(
-            "message {id} is {done}; it was \"{}\"; {COPIES_STAY}",
-            excerpt(target, OLD_TEXT_EXCERPT)
-        ));
+        let stays_hidden = target.hidden_by.is_some() && matches!(post, Post::Edit { .. });
+        let visibility = if stays_hidden { ", but stays hidden until an admin shows it again" } else { "" };
+        // The old text is not quoted, because this may end up in a log.
+        return Some(format!("message {id} is {done}{visibility}; {}", copies_warning(target.key)));
     }
     let who = format!("<{}>", target.nick);
-    let said = attributed(target, who, &excerpt(target, SHORT_EXCERPT), Destination::Screen);
+    let said = attributed(target, who, &excerpt(target), Destination::Screen);
     Some(format!("message {id} is {done}: {said}"))
 }
 
 /// Returns the start of a line's text, in one row and without an invitation's secret.
-fn excerpt(line: &Line, max_chars: usize) -> String {
+fn excerpt(line: &Line) -> String {
     let text = secret::hide(&line.display_text()).replace('\n', " ");
-    let mut start: String = text.chars().take(max_chars).collect();
+    let mut start: String = text.chars().take(EXCERPT_CHARS).collect();
     if start.len() < text.len() {
         start.push('…');
     }

@@ -288,16 +288,15 @@ async fn point_to_old_key(run: &mut Run) {
 
 pub(super) async fn find(run: &mut Run, query: Query, newest: usize) -> Result<(), Problem> {
     Box::pin(catch_up_for_search(run, &query.rooms)).await?;
+    // The name of any other room has been looked up already.
+    for room in query.rooms.iter().filter(|room| room.is_public()) {
+        if !rooms::is_stored(&run.node(), room).await? {
+            return Err(rooms::no_such_room(room));
+        }
+    }
     let found = find_when_indexed(run, &query, newest).await?;
     let hits = found.hits.len();
     let is_complete = found.indexing.is_none();
-    if hits == 0 {
-        for room in &query.rooms {
-            if !rooms::is_stored(&run.node(), room).await? {
-                return Err(rooms::no_such_room(room));
-            }
-        }
-    }
     run.tell(Report::Found(found)).await;
     if query.rooms.is_empty() || query.rooms.iter().any(|room| room.is_conversation()) {
         point_to_old_key(run).await;

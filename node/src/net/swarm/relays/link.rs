@@ -566,6 +566,11 @@ impl RelayLink {
         }
     }
 
+    pub(super) fn on_other_version(&mut self, io: &mut LinkIo<'_>) {
+        let why = "runs another version of distchat: upgrade the older of the two; messages wait until then";
+        self.fail(io, RelayState::Unreachable, why);
+    }
+
     fn on_refusal(&mut self, io: &mut LinkIo<'_>, refusal: Refusal) {
         let state = if refusal == Refusal::Token { RelayState::WrongToken } else { RelayState::Full };
         self.fail(io, state, &format!("refuses: {refusal}"));

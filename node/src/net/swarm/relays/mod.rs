@@ -14,7 +14,7 @@ use futures::{StreamExt, future::BoxFuture, stream::FuturesUnordered};
 use libp2p::{
     Multiaddr, PeerId, Swarm,
     relay::outbound::hop::ConnectError,
-    request_response::{Event, Message, OutboundRequestId},
+    request_response::{Event, Message, OutboundFailure, OutboundRequestId},
     swarm::{
         ConnectionId, DialError, SwarmEvent,
         dial_opts::{DialOpts, PeerCondition},
@@ -261,6 +261,9 @@ impl NetworkTask {
                 self.on_relay_response(peer, request_id, Some(response));
             }
             Event::OutboundFailure { peer, request_id, error, .. } => {
+                if matches!(error, OutboundFailure::UnsupportedProtocols) {
+                    self.with_link(&peer, |link, io| link.on_other_version(io));
+                }
                 debug!(relay = %peer, %error, "a relay does not answer");
                 self.on_relay_response(peer, request_id, None);
             }

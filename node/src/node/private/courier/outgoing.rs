@@ -4,10 +4,14 @@
 //! message there is first *waiting*, then *sealed* in an envelope, and *carried* once a peer or a relay has the
 //! envelope. A *carrier* is a room in which an envelope is posted.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
 
 use distchat_crdt::{
-    AuthorId, Key, RoomId, RoomName, kind,
+    AuthorId, Key, Message, RoomId, RoomName, Timestamp, kind,
     private::ENVELOPE_CONTENT,
     sync::{MAX_LOOKED_UP, MAX_PAGE},
 };
@@ -18,6 +22,7 @@ use tokio::{
 
 use crate::{
     account::{
+        DAY_MS,
         contacts::ContactInput,
         plan::{AccessPlan, Carriers},
         rooms::RoomEntry,
@@ -134,8 +139,10 @@ impl Outbox {
             return Ok(false);
         }
         let _turn = self.lock().await;
+        // This comes first, because the other messages of an erased envelope need a new one.
+        let erased = self.erase_envelopes().await;
         let rooms = self.store.outbox_rooms().await.map_err(RoomError::from)?;
-        let mut result = Ok(!rooms.is_empty());
+        let mut result = erased.map(|()| !rooms.is_empty()).map_err(PrivateError::from);
         for (number, full_name) in rooms {
             let contact = self.account.read().rooms.find(&full_name).and_then(RoomEntry::contact);
             let Some(contact) = contact else { continue };
@@ -149,6 +156,34 @@ impl Outbox {
             }
         }
         result
+    }
+
+    /// Erases the envelopes that hold a direct message which the user has erased. A carrier that is not open does so when it opens.
+    async fn erase_envelopes(&self) -> Result<(), RoomError> {
+        for (number, full_name) in self.store.withdrawing_conversations().await? {
+            let erased = self.store.withdrawals(number).await?;
+            let contact = self.account.read().rooms.find(&full_name).and_then(RoomEntry::contact);
+            let secret = contact.and_then(|contact| self.account.key().conversation(contact.author));
+            let mut carriers = BTreeSet::new();
+            if let Some(secret) = secret
+                && let Some(oldest) = erased.first()
+            {
+                // A day is added, since each room dates its messages by the clocks of its own peers.
+                let since = Timestamp::from_millis(oldest.time.millis().saturating_sub(DAY_MS));
+                let erased = erased.clone();
+                let holds_erased = move |envelope: &[u8]| {
+                    let content = secret.open(envelope).unwrap_or_default();
+                    let messages = Message::decode_all(&content).unwrap_or_default();
+                    messages.iter().any(|message| erased.binary_search(&message.key()).is_ok())
+                };
+                carriers = self.store.condemn_envelopes(since, holds_erased).await?;
+            }
+            self.store.mark_withdrawn(number, &erased).await?;
+            for carrier in carriers.iter().filter_map(|name| self.rooms.get(name)) {
+                carrier.sign_erasures().await?;
+            }
+        }
+        Ok(())
     }
 
     async fn work_on(&self, conversation: &Undelivered, urgency: &mut Urgency<'_>) -> Result<(), PrivateError> {

@@ -5,6 +5,9 @@
 //!
 //! To *deposit* is to leave an item at the relay. The *cursor* here is the position in the mailbox up to which the room
 //! has fetched.
+//!
+//! An item has either the user's messages of one day, or those of others. When the user erases a message, the items of its day
+//! are *withdrawn*, and what is left of that day is deposited again.
 
 use std::{
     collections::BTreeSet,
@@ -14,7 +17,7 @@ use std::{
 
 use distchat_crdt::{
     Key, Message, Timestamp,
-    relay::{RelayAddress, Tag, mailbox_key},
+    relay::{RelayAddress, Tag, WithdrawalKey, mailbox_key},
     sync::MAX_GOSSIP,
     team::Roster,
 };
@@ -25,7 +28,7 @@ use tokio::sync::{Notify, watch};
 use super::RosterMail;
 use crate::{
     account::{AccountInput, DAY_MS, plan::AccessPlan},
-    model::error::RoomError,
+    model::{day::Day, error::RoomError},
     net::{
         Network,
         relay::{
@@ -160,7 +163,10 @@ impl RemoteMailbox {
         let mut skipped = before.skipped.filter(|skipped| Some(skipped.roster_len) == roster_len);
         let may_open_skipped = before.skipped.is_some() && skipped.is_none();
         let has_news = self.version != before.fetched;
-        let cursor = self.prepare_fetch(always_fetch || may_open_skipped || has_news).await;
+        // A failure to read these shows when the outbox is read.
+        let erased = self.slot.store.withdrawals(self.slot.number).await.unwrap_or_default();
+        let must_withdraw = !erased.is_empty();
+        let cursor = self.prepare_fetch(always_fetch || may_open_skipped || has_news || must_withdraw).await;
         let mut refused = before.refused.filter(|(at, _)| at.elapsed() < RETRY);
         let fetching = async {
             let Some(cursor) = cursor? else { return Ok(false) };
@@ -175,12 +181,15 @@ impl RemoteMailbox {
                 None => self.deposit_outbox().await,
             }
         };
-        let (more_to_fetch, more_to_deposit) = tokio::join!(fetching, depositing);
+        let (more_to_fetch, mut more_to_deposit) = tokio::join!(fetching, depositing);
+        let is_at_end = more_to_fetch == Ok(false);
+        if must_withdraw && is_at_end {
+            more_to_deposit = Box::pin(self.withdraw(&erased, skipped)).await.map(|()| true);
+        }
         // The mailbox is full.
         if let Err(MailError::Refused(refusal @ (Refusal::Stored | Refusal::StoredPerTag))) = more_to_deposit {
             refused.get_or_insert((Instant::now(), refusal));
         }
-        let is_at_end = more_to_fetch == Ok(false);
         MailProgress {
             fetched: if is_at_end { self.version } else { None },
             has_more: more_to_fetch == Ok(true) || more_to_deposit == Ok(true),
@@ -201,6 +210,38 @@ impl RemoteMailbox {
         begun.and(renewed)?;
         self.renew_settings().await?;
         Ok(Some(0))
+    }
+
+    /// Withdraws the items of the days of these erased messages. It spares those that the room has not fetched: they may have
+    /// messages from another device, which this one could not deposit again.
+    async fn withdraw(&self, erased: &[Key], skipped: Option<Skipped>) -> Result<(), MailError> {
+        let store = &self.slot.store;
+        let room = self.slot.number;
+        let through = match skipped {
+            Some(skipped) => skipped.position,
+            None => store.cursor(room, self.id).await?.unwrap_or_default(),
+        };
+        self.renew_move().await?;
+        self.renew_settings().await?;
+        for keys in erased.chunk_by(|one, other| Day::of(*one) == Day::of(*other)) {
+            let Some(day) = keys.first().copied().map(Day::of) else { continue };
+            store.deposit_day_again(room, day).await?;
+            match self.ask(Request::Withdraw { tag: self.tag, key: self.withdrawal_key(day), through }).await {
+                Some(Response::Withdrawn) => store.mark_withdrawn(room, keys).await?,
+                other => return Err(MailError::of(other)),
+            }
+        }
+        Ok(())
+    }
+
+    fn withdrawal_key(&self, day: Day) -> WithdrawalKey {
+        self.client.account.key().withdrawal_key(self.tag, day, None)
+    }
+
+    /// Returns the day by which a stored message can be withdrawn. `None` if it is not the user's.
+    fn own_day(&self, (key, bytes): &(Key, Vec<u8>)) -> Option<Day> {
+        let is_own = Message::decode(bytes).is_ok_and(|message| message.author() == self.client.account.me());
+        is_own.then(|| Day::of(*key))
     }
 
     async fn ask(&self, request: Request) -> Option<Response> {
@@ -283,6 +324,10 @@ impl RemoteMailbox {
         let topic = self.slot.id.topic();
         let account = self.client.account.read();
         let waiting = store.outbox(room, Stage::Waiting..=Stage::Waiting, BATCH).await?;
+        // Withdrawing comes first, so that an erasure counts as deposited only once its target is gone.
+        if !store.withdrawals(room).await?.is_empty() {
+            return Ok(false);
+        }
         // The store takes keys, and returns messages, in descending order.
         let mut keys: Vec<Key> = waiting.iter().rev().map(|letter| letter.key).collect();
         if keys.is_empty() {
@@ -300,14 +345,13 @@ impl RemoteMailbox {
             return Ok(false);
         }
         let messages = store.read(room, keys.clone(), MAX_GOSSIP).await?;
-        if let Some((newest, _)) = messages.first()
-            && let Some((oldest, _)) = messages.last()
+        if let Some(for_item) = messages.chunk_by(|one, other| self.own_day(one) == self.own_day(other)).next()
+            && let Some((oldest, _)) = for_item.last()
         {
-            // Older messages did not fit into this item. Newer ones that the store has not returned are gone, and count
+            // Older messages do not belong into this item. Newer ones that the store has not returned are gone, and count
             // as done.
             keys.retain(|key| key >= oldest);
-            let bytes: Vec<u8> = messages.iter().rev().flat_map(|(_, bytes)| bytes).copied().collect();
-            self.deposit(&bytes, *newest).await?;
+            self.deposit(for_item).await?;
         }
         store.mark_deposited(room, &keys).await?;
         // An envelope may have been among them.
@@ -370,9 +414,11 @@ impl RemoteMailbox {
         Ok(self.slot.store.renew_move(self.slot.number, since, is_unanswered).await?)
     }
 
-    /// Deposits concatenated messages. Those of a period are kept until the `newest` one expires.
-    pub(super) async fn deposit(&self, messages: &[u8], newest: Key) -> Result<(), MailError> {
-        let keep = self.seconds_left(newest);
+    /// Deposits stored messages, given newest first, as one item. Those of a period are kept until the newest one expires.
+    pub(super) async fn deposit(&self, messages: &[(Key, Vec<u8>)]) -> Result<(), MailError> {
+        let Some(newest) = messages.first() else { return Ok(()) };
+        let lock = self.own_day(newest).map(|day| self.withdrawal_key(day).lock());
+        let keep = self.seconds_left(newest.0);
         let has_expired = keep == Some(0);
         if has_expired {
             return Ok(());
@@ -381,9 +427,10 @@ impl RemoteMailbox {
             Some(team) => self.client.rosters.deposit_key(team).await?.of_room(&self.slot.id),
             None => mailbox_key(&self.slot.id),
         };
-        let item = key.seal(messages).and_then(Item::new);
-        let item = item.ok_or(RoomError::TooLong { len: messages.len(), max: MAX_GOSSIP })?;
-        match self.ask(Request::Deposit { tag: self.tag, keep, item }).await {
+        let content: Vec<u8> = messages.iter().rev().flat_map(|(_, bytes)| bytes).copied().collect();
+        let item = key.seal(&content).and_then(Item::new);
+        let item = item.ok_or(RoomError::TooLong { len: content.len(), max: MAX_GOSSIP })?;
+        match self.ask(Request::Deposit { tag: self.tag, keep, lock, item }).await {
             Some(Response::Deposited) => Ok(()),
             other => Err(MailError::of(other)),
         }

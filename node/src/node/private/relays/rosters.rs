@@ -364,7 +364,7 @@ impl RosterMailbox<'_> {
     }
 
     async fn deposit_item(&self, item: Item) -> Result<(), MailError> {
-        let request = Request::Deposit { tag: self.team.tag(), keep: None, item };
+        let request = Request::Deposit { tag: self.team.tag(), keep: None, lock: None, item };
         match self.network.ask_relay(self.relay, request).await {
             Some(Response::Deposited) => Ok(()),
             other => Err(MailError::of(other)),

@@ -393,10 +393,7 @@ impl MailRounds {
         let observed = self.observer.messages().await?;
         let keys = observed.proposal(&entry.name).map(|proposal| proposal.key).into_iter().collect();
         let messages = room.store()?.read(room.slot().number, keys, usize::MAX).await?;
-        for (key, bytes) in messages {
-            mailbox.deposit(&bytes, key).await?;
-        }
-        Ok(())
+        mailbox.deposit(&messages).await
     }
 
     /// Warns of each room whose old host still lacks the proposal.

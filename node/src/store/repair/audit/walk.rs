@@ -35,6 +35,8 @@ pub(in crate::store) struct Walk {
     pub(in crate::store) unreadable_rows: Vec<(Value, Value)>,
     /// Why the messages could not be read to the end.
     pub(in crate::store) broken: Option<StoreError>,
+    /// The valid erasures that were found, in their own rows or in those of their stand-ins.
+    pub(in crate::store) erasures: BTreeMap<Key, Message>,
     /// How many rows in `bad` have valid messages, and only a wrong column.
     with_wrong_column: u64,
     problems: Vec<Problem>,
@@ -71,6 +73,7 @@ impl Walk {
             bad: BTreeMap::new(),
             unreadable_rows: Vec::new(),
             broken: None,
+            erasures: BTreeMap::new(),
             with_wrong_column: 0,
             problems: Vec::new(),
             untold: 0,
@@ -170,7 +173,10 @@ impl Walk {
         }
         // If the row's key is not that of its message, one of the two was changed. The merge tells which: it refuses a
         // changed message, whose signature is wrong, and for which nobody vouches.
-        let all_authentic = self.room.merge(candidates).unauthentic == 0;
+        let merge = self.room.merge(candidates);
+        let all_authentic = merge.unauthentic == 0;
+        let erasures = merge.commit.messages.into_iter().filter(|message| message.stand_in().is_some());
+        self.erasures.extend(erasures.map(|erasure| (erasure.key(), erasure)));
         for (row_key, key, wrong_column) in rows {
             let is_refused = !all_authentic && !self.room.index().contains(&key);
             let fault = if is_refused {
@@ -245,10 +251,9 @@ impl StoredRow {
 
     /// Returns the first column that is missing, or that does not match the message's bytes.
     pub(in crate::store) fn wrong_column(&self, message: &Message) -> Option<&'static str> {
-        let key = message.key();
-        if self.key != key {
-            return Some(if self.key.time == key.time { "id" } else { "time" });
-        }
+        let Some(message) = message.clone().for_key(&self.key) else {
+            return Some(if self.key.time == message.time() { "id" } else { "time" });
+        };
         let matches_message = |name, value: i64| match name {
             "kind" => value == i64::from(message.kind()),
             "seq" => value == message.seq().cast_signed(),

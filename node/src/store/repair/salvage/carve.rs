@@ -38,9 +38,9 @@ const FILE_HEADER: usize = 100;
 /// Where the page size is in the header of a database, and its low two bytes in that of a log.
 const FILE_PAGE_SIZE_AT: u64 = 16;
 const LOG_PAGE_SIZE_AT: u64 = 10;
-/// The first bytes of a message in CBOR: an array of ten, version 1, and a string of 32 bytes, the room's id. The
-/// author follows, another 32 bytes.
-const MESSAGE_START: [u8; 4] = [0x8a, 0x01, 0x58, 0x20];
+/// The first byte of a message in CBOR, and the two bytes before its author.
+const FIRST_BYTE: u8 = 0x8a;
+const AUTHOR_HEADER: [u8; 2] = [0x58, 0x20];
 const AUTHOR_AT: usize = 36;
 /// The maximum length of a message's row.
 const MAX_ROW: usize = 32 << 10;
@@ -259,7 +259,7 @@ fn scan<E>(pages: &mut Pages, page: &[u8], page_no: u64, take: &mut Take<'_, E>)
         {
             take(Carved::Message { message: Box::new(message), row: None })?;
         }
-        from = at + MESSAGE_START.len();
+        from = at + 1;
     }
     Ok(())
 }
@@ -268,10 +268,9 @@ fn scan<E>(pages: &mut Pages, page: &[u8], page_no: u64, take: &mut Take<'_, E>)
 fn next_message(page: &[u8], from: usize) -> Option<usize> {
     let mut at = from;
     loop {
-        at += page.get(at..)?.iter().position(|byte| *byte == MESSAGE_START[0])?;
+        at += page.get(at..)?.iter().position(|byte| *byte == FIRST_BYTE)?;
         let rest = page.get(at..)?;
-        // The author has the same two bytes of CBOR header as the room's id.
-        if rest.starts_with(&MESSAGE_START) && rest.get(AUTHOR_AT..AUTHOR_AT + 2) == Some(&MESSAGE_START[2..]) {
+        if Message::may_begin(rest) && rest.get(AUTHOR_AT..AUTHOR_AT + 2) == Some(&AUTHOR_HEADER) {
             return Some(at);
         }
         at += 1;
@@ -344,7 +343,7 @@ fn in_row(pages: &mut Pages, row: &[u8], length: usize, next: u32) -> Option<Car
 fn message(pages: &Pages, row: &[u8]) -> Option<Carved> {
     let columns = columns(row)?;
     let bytes = columns.get(BYTES_COLUMN)?.bytes(row)?;
-    if !bytes.starts_with(&MESSAGE_START) {
+    if !Message::may_begin(bytes) {
         return None;
     }
     let id = columns.get(ID_COLUMN)?.bytes(row);

@@ -116,7 +116,7 @@ fn damage_note(path: &Path) -> PathBuf {
 }
 
 /// Appends a suffix to the path, as SQLite does for the files that belong to a database.
-pub(super) fn beside(path: &Path, what: &str) -> PathBuf {
+pub(in crate::store) fn beside(path: &Path, what: &str) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
     name.push(what);
     name.into()

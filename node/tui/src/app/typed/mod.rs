@@ -10,7 +10,7 @@ use distchat_client::features::private::{PrivateAction, secret};
 use distchat_client::features::team::TeamAction;
 use distchat_client::model::command::Command;
 use distchat_client::model::policy::Policy;
-use distchat_client::model::report::COPIES_STAY;
+use distchat_client::model::report::copies_warning;
 use distchat_node::{Body, Delivery, Key, Page, Post, RoomName};
 
 use super::{App, Effect, IoRequest};
@@ -152,8 +152,8 @@ impl App {
         {
             return self.begin_edit(*to);
         }
-        if post.is_revision() {
-            self.warn_that_copies_stay(&post);
+        if let Post::Edit { to, .. } | Post::Retraction { to } = post {
+            self.warn_of_copies(to, matches!(post, Post::Edit { .. }));
         }
 
         let Some(room) = self.room_mut() else {
@@ -193,10 +193,9 @@ impl App {
     }
 
     /// The user is told at every deletion, but at an edit only if they do not know yet.
-    fn warn_that_copies_stay(&mut self, revision: &Post) {
-        let is_edit = matches!(revision, Post::Edit { .. });
+    fn warn_of_copies(&mut self, line: Key, is_edit: bool) {
         if !is_edit || !self.knows_that_copies_stay {
-            self.notice(COPIES_STAY);
+            self.notice(copies_warning(line));
         }
         self.knows_that_copies_stay = true;
     }

@@ -76,8 +76,7 @@ pub(super) async fn retire(
     }
 
     // The next steps are methods of `Node`, which a client does not offer. So the node is started again without one.
-    let builder = crate::cli::builder(&context.args).profile(old.profile.clone());
-    let online = builder.start().await.map_err(DeviceError::from)?;
+    let online = old.clone().start().await.map_err(DeviceError::from)?;
     let outdated = online.teams().outdated(context.args.linger.max(MEMBER_WAIT)).await;
     online.shutdown().await;
     let mut waiting = Vec::new();
@@ -92,6 +91,7 @@ pub(super) async fn retire(
 
     // Leaving a team names the old key's last messages in each room, to mark them as genuine. But the disappearing ones
     // have moved to the new profile. Online, the old node would take its emptied rooms for complete, and name none of them.
+    // Conversations play no part in this, and stay closed.
     let offline =
         async |config: Builder| config.conversations(false).offline(true).start().await.map_err(DeviceError::from);
     let old = offline(old).await?;

@@ -245,7 +245,7 @@ impl<'a> NodelessContext<'a> {
         Ok(())
     }
 
-    /// Opens the page, if possible with a *ticket*: a URL that signs the user in.
+    /// Opens the page with a *ticket*: a URL that signs the user in.
     async fn open_browser(&self, mut page: ServedPage) -> Result<(), Problem> {
         let url = blocking(move || page.ticket_url()).await?;
         let opened = tokio::time::timeout(OPENER_TIMEOUT, opener::open(url.clone())).await.unwrap_or(Ok(()));

@@ -171,7 +171,7 @@ pub(super) fn restore_code_and_links(message: &str) -> String {
         let Some(before) = piece.strip_suffix(SILENT_AT) else { return restored + piece };
         backticks += before.matches('`').count();
         at += before.len();
-        // A quotation notifies nobody either, but only code gets its `@` back.
+        // A quotation notifies nobody either, but is no code.
         let is_between_backticks = backticks % 2 == 1 && backticks < all_backticks;
         let is_code = is_between_backticks && !notifying.contains(&at);
         let is_link = links.iter().any(|link| link.contains(&at));

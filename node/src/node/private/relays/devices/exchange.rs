@@ -1,11 +1,12 @@
 //! One exchange with the mailbox of the user's devices.
 //!
-//! An item holds the key of a conversation's other author, and then messages of that conversation.
+//! An item holds the key of a conversation's other author, and then that conversation's messages of one day. When
+//! either author erases a message, the items of its day are withdrawn, and what is left of that day is deposited again.
 
 use std::{collections::BTreeSet, sync::Arc};
 
 use distchat_crdt::{
-    AuthorId, Key, Message,
+    AuthorId, Key, Message, kind,
     relay::Tag,
     sync::{GossipKey, MAX_GOSSIP},
 };
@@ -15,11 +16,12 @@ use tokio::time::Instant;
 use super::cursors::Cursor;
 use crate::{
     account::DAY_MS,
-    model::{error::RoomError, private::PrivateError},
+    model::{day::Day, error::RoomError, private::PrivateError},
     net::{
         Network,
         relay::wire::{Item, Request, Response},
     },
+    node::author_key::AuthorKey,
     node::private::{
         Conversations,
         relays::mail::{MailError, RETRY},
@@ -79,6 +81,7 @@ pub(super) struct DeviceMailbox<'a> {
     pub(super) network: &'a Network,
     pub(super) conversations: &'a Conversations,
     pub(super) me: AuthorId,
+    pub(super) author_key: &'a AuthorKey,
     /// The cursor passes over earlier messages.
     pub(super) deposits_since_ms: u64,
     /// A node that is shutting down imports nothing.
@@ -189,15 +192,27 @@ impl DeviceMailbox<'_> {
             let Some(colleague) = slot.access.partner() else { continue };
             let after = progress.cursor.deposited(colleague);
             let since_ms = now_ms().saturating_sub(RECENT_MS).max(self.deposits_since_ms);
-            let recent_key = move |message: &Logged<'_>| (message.key.time.millis() >= since_ms).then_some(message.key);
-            let Some(stretch) = slot.store.arrivals(slot.number, after, BATCH, recent_key).await? else {
+            let is_recent = move |key: &Key| key.time.millis() >= since_ms;
+            let recent =
+                move |message: &Logged<'_>| is_recent(&message.key).then(|| (message.key, erased_day(message)));
+            let Some(stretch) = slot.store.arrivals(slot.number, after, BATCH, recent).await? else {
                 // The conversation was forgotten or repaired, and has a new log.
                 progress.cursor.set_deposited(colleague, Position::default());
                 return Ok(true);
             };
-            let mut keys: Vec<Key> = stretch.chosen.into_iter().map(|(_, key)| key).collect();
-            keys.retain(|key| !progress.from_mailbox.contains(key));
-            let deposited = self.deposit_messages(slot, colleague, keys.clone()).await;
+            let mut keys = BTreeSet::new();
+            let mut erased_days = BTreeSet::new();
+            for (_, (key, erased_day)) in stretch.chosen {
+                if !progress.from_mailbox.contains(&key) {
+                    keys.insert(key);
+                }
+                erased_days.extend(erased_day);
+            }
+            for day in erased_days {
+                self.withdraw(colleague, day, progress.cursor.fetched).await?;
+                keys.extend(slot.store.keys_of_day(slot.number, day).await?.into_iter().filter(is_recent));
+            }
+            let deposited = self.deposit_messages(slot, colleague, &keys).await;
             if let Err(refusal @ MailError::Refused(_)) = &deposited {
                 progress.refused = Some((Instant::now(), refusal.clone()));
             }
@@ -217,23 +232,49 @@ impl DeviceMailbox<'_> {
         Ok(has_more || must_fetch_own_items)
     }
 
-    async fn deposit_messages(&self, slot: &Slot, colleague: AuthorId, mut keys: Vec<Key>) -> Result<(), MailError> {
-        // The store takes keys, and returns messages, in descending order.
-        keys.sort_unstable_by(|one, other| other.cmp(one));
-        while !keys.is_empty() {
-            let messages = slot.store.read(slot.number, keys.clone(), MAX_GOSSIP - AUTHOR_LEN).await?;
-            let Some((oldest, _)) = messages.last() else { break };
-            keys.retain(|key| key < oldest);
+    /// Withdraws a conversation's items of a day, as far as this device has imported them, and so can deposit the rest again.
+    async fn withdraw(&self, colleague: AuthorId, day: Day, through: u64) -> Result<(), MailError> {
+        let key = self.author_key.withdrawal_key(self.tag, day, Some(colleague));
+        match self.network.ask_relay(self.relay, Request::Withdraw { tag: self.tag, key, through }).await {
+            Some(Response::Withdrawn) => Ok(()),
+            other => Err(MailError::of(other)),
+        }
+    }
 
-            let mut content = colleague.0.to_vec();
-            content.extend(messages.iter().rev().flat_map(|(_, bytes)| bytes));
-            let item = self.key.seal(&content).and_then(Item::new);
-            let item = item.ok_or(RoomError::TooLong { len: content.len(), max: MAX_GOSSIP })?;
-            match self.network.ask_relay(self.relay, Request::Deposit { tag: self.tag, keep: None, item }).await {
-                Some(Response::Deposited) => {}
-                other => return Err(MailError::of(other)),
+    async fn deposit_messages(&self, slot: &Slot, colleague: AuthorId, keys: &BTreeSet<Key>) -> Result<(), MailError> {
+        // The store takes keys, and returns messages, in descending order.
+        let mut keys: Vec<Key> = keys.iter().rev().copied().collect();
+        while let Some(day) = keys.first().copied().map(Day::of) {
+            let of_day: Vec<Key> = keys.iter().copied().take_while(|key| Day::of(*key) == day).collect();
+            let mut messages = slot.store.read(slot.number, of_day, MAX_GOSSIP - AUTHOR_LEN).await?;
+            match messages.last() {
+                Some((oldest, _)) => keys.retain(|key| key < oldest),
+                None => keys.retain(|key| Day::of(*key) < day),
+            }
+            // The row of an erased message has its erasure, which is deposited by its own key.
+            messages.retain(|(key, bytes)| Message::decode(bytes).is_ok_and(|message| message.key() == *key));
+            if !messages.is_empty() {
+                self.deposit_item(colleague, day, &messages).await?;
             }
         }
         Ok(())
     }
+
+    async fn deposit_item(&self, colleague: AuthorId, day: Day, messages: &[(Key, Vec<u8>)]) -> Result<(), MailError> {
+        let mut content = colleague.0.to_vec();
+        content.extend(messages.iter().rev().flat_map(|(_, bytes)| bytes));
+        let item = self.key.seal(&content).and_then(Item::new);
+        let item = item.ok_or(RoomError::TooLong { len: content.len(), max: MAX_GOSSIP })?;
+        let lock = Some(self.author_key.withdrawal_key(self.tag, day, Some(colleague)).lock());
+        match self.network.ask_relay(self.relay, Request::Deposit { tag: self.tag, keep: None, lock, item }).await {
+            Some(Response::Deposited) => Ok(()),
+            other => Err(MailError::of(other)),
+        }
+    }
+}
+
+/// Returns the day of the target, if the message is an erasure.
+fn erased_day(message: &Logged<'_>) -> Option<Day> {
+    let target = message.body.first_chunk().filter(|_| message.kind == kind::ERASURE)?;
+    Some(Day::of(Key::from_bytes(target)))
 }

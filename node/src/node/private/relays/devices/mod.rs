@@ -186,6 +186,7 @@ impl DeviceMail {
             network: &self.shared.network,
             conversations: &self.conversations,
             me: self.account.me(),
+            author_key: self.account.key(),
             deposits_since_ms,
             is_stopping: self.services.is_stopped(),
             relay: peer_id(address)?,

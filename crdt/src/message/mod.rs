@@ -3,6 +3,9 @@
 //! The author encodes a message once. From then on it is sent, stored, hashed and compared as those bytes. PROTOCOL.md
 //! specifies the encoding byte by byte.
 
+mod erasure;
+mod ids;
+
 use std::{fmt, sync::Arc};
 
 use thiserror::Error;
@@ -10,8 +13,6 @@ use thiserror::Error;
 use crate::{
     AuthorId, CborError, Key, MessageId, RoomId, Signature, Timestamp,
     cbor::{CborReader, CborWriter},
-    id::sha256,
-    lanes::sha256_all,
     sign::Signer,
 };
 
@@ -28,8 +29,10 @@ pub const MIN_MESSAGE: usize = 1 + 1 + 34 + 34 + 1 + 1 + 1 + 1 + 1 + 1 + SIGNATU
 
 /// Sequence numbers stay below this limit, so that one more always fits in a signed 64-bit integer.
 pub const SEQ_LIMIT: u64 = (1 << 63) - 1;
-/// The version of the message format.
-pub const VERSION: u64 = 1;
+/// The version of the format in which messages are written.
+pub const VERSION: u64 = 2;
+/// This format has the same bytes, and other ids. Its messages cannot be erased.
+const FIRST_VERSION: u64 = 1;
 
 /// The longest encoded reference, and the signature with its CBOR head, in bytes.
 const MAX_REF_LEN: usize = 1 + 9 + 34;
@@ -56,7 +59,7 @@ pub enum DecodeError {
     #[error("a message has {FIELDS} fields, not {0}")]
     Fields(u64),
     /// Another version of the format.
-    #[error("message version {0}, but this program supports only {VERSION}")]
+    #[error("message version {0}, but this program supports only {FIRST_VERSION} and {VERSION}")]
     Version(u64),
     /// A field beyond its limit.
     #[error("{0} exceeds its limit")]
@@ -89,6 +92,7 @@ struct DecodedMessage {
     seen: SeenKeys,
     kind: u32,
     body_at: usize,
+    is_stand_in: bool,
 }
 
 /// The references in `seen`. In a chat nearly every message has one or none, which needs no heap allocation of
@@ -107,27 +111,33 @@ impl SeenKeys {
     }
 }
 
-/// A well-formed message whose id is not computed yet.
-struct Parsed<'a> {
+/// The fields of a message that come before its body.
+struct Head<'a> {
     bytes: &'a [u8],
+    version: u64,
     time: Timestamp,
     seq: u64,
     prev: Option<Key>,
     seen: SeenKeys,
     kind: u32,
-    body_at: usize,
 }
 
-impl<'a> Parsed<'a> {
-    /// Reads the message at the front of the input. Returns it and the remaining bytes.
-    fn first(input: &'a [u8]) -> Result<(Self, &'a [u8]), DecodeError> {
-        let mut reader = CborReader::new(input);
+/// A well-formed message whose id is not computed yet.
+struct Parsed<'a> {
+    bytes: &'a [u8],
+    head: Head<'a>,
+    body: &'a [u8],
+}
+
+impl<'a> Head<'a> {
+    /// Reads the head at the front of the input, where the reader must stand.
+    fn read(input: &'a [u8], reader: &mut CborReader<'a>) -> Result<Self, DecodeError> {
         let fields = reader.array()?;
         if fields != FIELDS {
             return Err(DecodeError::Fields(fields));
         }
         let version = reader.uint()?;
-        if version != VERSION {
+        if !(FIRST_VERSION..=VERSION).contains(&version) {
             return Err(DecodeError::Version(version));
         }
         // Skip the room and the author, which are read on demand from their fixed offsets.
@@ -137,27 +147,35 @@ impl<'a> Parsed<'a> {
         if seq >= SEQ_LIMIT {
             return Err(DecodeError::Limit("seq"));
         }
-        let time = read_time(&mut reader)?;
-        let prev = if reader.take_null() { None } else { Some(read_ref(&mut reader)?) };
+        let time = read_time(reader)?;
+        let prev = if reader.take_null() { None } else { Some(read_ref(reader)?) };
         let begins_chain = seq == 0;
         if prev.is_none() != begins_chain {
             return Err(DecodeError::PrevAndSeq);
         }
-        let seen = read_seen(&mut reader, prev)?;
+        let seen = read_seen(reader, prev)?;
         if prev.iter().chain(seen.as_slice()).any(|key| key.time >= time) {
             return Err(DecodeError::TimeOfRef);
         }
         let kind = u32::try_from(reader.uint()?).map_err(|_| DecodeError::Limit("kind"))?;
+        Ok(Self { bytes: &input[..reader.position()], version, time, seq, prev, seen, kind })
+    }
+}
+
+impl<'a> Parsed<'a> {
+    /// Reads the message at the front of the input. Returns it and the remaining bytes.
+    fn first(input: &'a [u8]) -> Result<(Self, &'a [u8]), DecodeError> {
+        let mut reader = CborReader::new(input);
+        let head = Head::read(input, &mut reader)?;
         let body_len = usize::try_from(reader.bytes_len()?).unwrap_or(usize::MAX);
         if body_len > MAX_BODY {
             return Err(DecodeError::Limit("body"));
         }
-        let body_at = reader.position();
-        reader.take(body_len)?;
+        let body = reader.take(body_len)?;
         // Skip the signature.
         reader.fixed::<64>()?;
         let (bytes, rest) = input.split_at(reader.position());
-        Ok((Self { bytes, time, seq, prev, seen, kind, body_at }, rest))
+        Ok((Self { bytes, head, body }, rest))
     }
 
     /// Reads a message that must fill the whole input.
@@ -167,8 +185,11 @@ impl<'a> Parsed<'a> {
     }
 
     fn with_id(self, id: MessageId) -> Message {
-        let Self { bytes, time, seq, prev, seen, kind, body_at } = self;
-        Message(Arc::new(DecodedMessage { bytes: bytes.into(), key: Key { time, id }, seq, prev, seen, kind, body_at }))
+        let Head { time, seq, prev, seen, kind, .. } = self.head;
+        let key = Key { time, id };
+        let body_at = self.bytes.len() - SIGNATURE_ITEM - self.body.len();
+        let bytes = self.bytes.into();
+        Message(Arc::new(DecodedMessage { bytes, key, seq, prev, seen, kind, body_at, is_stand_in: false }))
     }
 }
 
@@ -199,9 +220,8 @@ impl Message {
                 parsed.push(first);
                 bytes = rest;
             }
-            let inputs: Vec<&[u8]> = parsed.iter().map(|message| message.bytes).collect();
-            let ids = sha256_all(&inputs);
-            messages.extend(parsed.drain(..).zip(ids).map(|(message, id)| message.with_id(MessageId(id))));
+            let ids = ids::of_all(&parsed.iter().collect::<Vec<_>>());
+            messages.extend(parsed.drain(..).zip(ids).map(|(message, id)| message.with_id(id)));
         }
         Ok(messages)
     }
@@ -211,13 +231,12 @@ impl Message {
         let mut decoded = Vec::with_capacity(items.len());
         for group in items.chunks(HASH_BATCH) {
             let parsed: Vec<_> = group.iter().map(|item| Parsed::whole(item.as_ref())).collect();
-            let inputs: Vec<&[u8]> = parsed.iter().flatten().map(|message| message.bytes).collect();
-            let mut ids = sha256_all(&inputs).into_iter();
+            let mut ids = ids::of_all(&parsed.iter().flatten().collect::<Vec<_>>()).into_iter();
             decoded.extend(parsed.into_iter().map(|message| {
                 let message = message?;
                 // There is one id for each well-formed message, so the fallback never runs.
-                let id = ids.next().unwrap_or_else(|| sha256(&[message.bytes]));
-                Ok(message.with_id(MessageId(id)))
+                let id = ids.next().unwrap_or_else(|| message.id());
+                Ok(message.with_id(id))
             }));
         }
         decoded
@@ -229,8 +248,14 @@ impl Message {
     /// As for [`Message::decode`], except that other bytes may follow the message.
     pub fn decode_first(input: &[u8]) -> Result<(Self, &[u8]), DecodeError> {
         let (parsed, rest) = Parsed::first(input)?;
-        let id = MessageId(sha256(&[parsed.bytes]));
+        let id = parsed.id();
         Ok((parsed.with_id(id), rest))
+    }
+
+    /// Whether these bytes begin as a message does. This finds messages in a damaged file.
+    pub fn may_begin(bytes: &[u8]) -> bool {
+        // An array of ten, the version, and the length of the room's id.
+        matches!(bytes, [0x8a, 1 | 2, 0x58, 0x20, ..])
     }
 
     /// Returns the whole encoded message, including the signature.
@@ -248,7 +273,7 @@ impl Message {
         &self.0.key
     }
 
-    /// Returns the message's id, the SHA-256 of all its bytes.
+    /// Returns the message's id, a hash that depends on all its bytes.
     pub fn id(&self) -> MessageId {
         self.0.key.id
     }
