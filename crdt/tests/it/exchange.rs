@@ -1,5 +1,7 @@
 //! Replicas that exchange messages until they are equal.
 
+mod erased;
+
 use std::time::Duration;
 
 use distchat_crdt::{

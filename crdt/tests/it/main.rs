@@ -2,7 +2,6 @@
 //!
 //! - `api`: edge cases of small public functions
 //! - `exchange`: replicas exchange messages until they are equal, and what that costs
-//! - `erasing`: erased messages in a sync
 //! - `importing`: messages imported from a file are accepted by the same rules as those from a peer
 //! - `ordering`: no fetched message is merged before a newer one, which may delete it
 //! - `pausing`: a replica that accepts no messages for a while
@@ -29,7 +28,6 @@ mod besieged;
 mod crowd;
 mod cuts;
 mod endless;
-mod erasing;
 mod exchange;
 mod importing;
 mod laws;

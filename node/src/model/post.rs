@@ -63,7 +63,7 @@ pub enum Post {
         /// The new text, which is not empty.
         text: String,
     },
-    /// Takes back a line for good. It has no effect on another author's line. The signed bytes stay on members' disks.
+    /// Takes back a line for good. It has no effect on another author's line. Its text is erased from members' disks.
     #[serde(rename = "delete")]
     Retraction {
         /// The line.

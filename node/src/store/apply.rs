@@ -11,10 +11,12 @@ use rusqlite::{Connection, ErrorCode, Statement, params};
 use super::{
     CommitJob, Frontier, RoomNo, arrivals, authors,
     checksums::{self, Checksums, RowChange},
-    erasures::{self, Erased},
+    erasures,
     error::StoreError,
     keys, mail,
-    rows::{NO_VOUCHED_SEQ, at},
+    repair::suspects::SuspectRooms,
+    rows::{NO_VOUCHED_SEQ, RoomReader, at},
+    search::ErasedWords,
     size, tokens,
 };
 use crate::util::sorted_map::SortedMap;
@@ -49,7 +51,38 @@ pub(super) fn apply<'a>(conn: &Connection, jobs: impl Iterator<Item = &'a Commit
     write_authors(conn, &merged, &mut changes)?;
     size::grow(conn, &grown)?;
     checksums::add(conn, changes)?;
-    erasures::apply(conn, &inserted)
+    erase(conn, &inserted)
+}
+
+/// What a transaction has erased.
+pub(super) struct Erased {
+    pub(super) is_any: bool,
+    /// The search index cannot drop words without knowing them.
+    pub(super) words: Vec<ErasedWords>,
+}
+
+/// Carries out the erasures among new rows, and notes which own texts their edits and retractions have superseded.
+fn erase(conn: &Connection, inserted: &[&Row<'_>]) -> Result<Erased, StoreError> {
+    // Damage is left to those who read the room.
+    let suspects = SuspectRooms::default();
+    let reader = |room| RoomReader { conn, room, suspects: &suspects, filter: None };
+
+    let replacements = erasures::replacements(conn, inserted)?;
+    // All words are read first, because those of a file's caption include the file's name.
+    let mut words = Vec::new();
+    for replacement in &replacements {
+        if let Some(original) = &replacement.original {
+            words.extend(ErasedWords::of(&reader(replacement.room), original)?);
+        }
+    }
+    for replacement in &replacements {
+        replacement.write(conn)?;
+    }
+    for row in inserted.iter().filter(|row| row.own) {
+        erasures::note_superseded(&reader(row.room), row.message)?;
+    }
+    let is_any = inserted.iter().any(|row| row.message.kind() == kind::ERASURE);
+    Ok(Erased { is_any, words })
 }
 
 /// A message, with its room and how it has arrived.

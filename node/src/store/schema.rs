@@ -324,6 +324,7 @@ CREATE VIEW IF NOT EXISTS shared_version AS SELECT 14 AS since;
 ";
 
 /// Adds what [erasing](super::erasures) needs. The row of an erased message has no text, so `chat` shows its last edit, if any.
+/// The line's key is taken from the erasure's body, where it precedes a copy of the first 70 bytes: many users' `sqlite3` lacks `unhex`.
 ///
 /// - `unerased` lists the own messages whose erasure has yet to be signed.
 /// - `withdrawal` lists the erased own messages that a relay or an envelope may still have, see `mail/withdrawals.rs`.
@@ -352,16 +353,19 @@ SELECT
     ) AS nick,
     coalesce(
         nullif(CAST(substr(m.bytes, m.body_at + 1 + 40 * (m.kind = 3), length(m.bytes) - 66 - m.body_at - 40 * (m.kind = 3)) AS TEXT), ''),
-        edit.text
+        (
+            SELECT CAST(substr(e.bytes, e.body_at + 41, length(e.bytes) - 106 - e.body_at) AS TEXT)
+            FROM message AS e
+            WHERE e.kind > 5 AND e.kind = 6 AND e.room = m.room AND substr(e.bytes, 39, 32) = substr(m.bytes, 39, 32)
+                AND substr(e.bytes, e.body_at + 1, 40) = substr(m.bytes, instr(substr(m.bytes, 2), substr(m.bytes, 1, 70)) - 39, 40)
+                AND length(e.bytes) - 106 > e.body_at
+            ORDER BY e.time DESC, e.id DESC
+            LIMIT 1
+        )
     ) AS text,
     CASE m.kind WHEN 0 THEN 'text' WHEN 2 THEN 'action' ELSE 'reply' END AS kind
 FROM message AS m JOIN room ON room.no = m.room
-LEFT JOIN (
-    SELECT room, hex(substr(bytes, body_at + 1, 40)) AS line, substr(bytes, 39, 32) AS author, max(time),
-        CAST(substr(bytes, body_at + 41, length(bytes) - 106 - body_at) AS TEXT) AS text
-    FROM message INDEXED BY message_kind WHERE kind > 5 AND kind = 6 AND length(bytes) - 106 > body_at GROUP BY 1, 2, 3
-) AS edit ON edit.room = m.room AND edit.line = printf('%016X', m.time) || hex(m.id) AND edit.author = substr(m.bytes, 39, 32)
-WHERE m.kind IN (0, 2, 3) AND (length(m.bytes) - 66 - m.body_at > 40 * (m.kind = 3) OR edit.text IS NOT NULL)
+WHERE m.kind IN (0, 2, 3) AND text IS NOT NULL
 ORDER BY m.room, m.time, m.id;
 ";
 

@@ -74,7 +74,8 @@ fn edit_erases_the_earlier_text_and_keeps_the_form() {
     let newcomer = machine.chat("cyd").room("general").start();
     settle(&[&ann, &newcomer]);
     for chat in [&bob, &newcomer] {
-        assert_eq!(texts(chat.launch(), "general"), ["_greets @bob_"]);
+        assert_eq!(texts(chat.launch(), "general"), ["greets @bob"]);
+        assert_eq!(run(chat.launch(), &["history", "general"])[0]["form"], "action");
         assert_found(chat, "greets");
     }
     let history = rusqlite::Connection::open(bob.launch().profile_dir().join("history.sqlite3")).unwrap();

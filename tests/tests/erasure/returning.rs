@@ -97,6 +97,7 @@ fn salvage_of_a_history_with_an_old_copy_erases_that() {
     let mut damaged = [fs::read(&file).unwrap(), old_pages].concat();
     damaged[..16].fill(0);
     fs::write(&file, damaged).unwrap();
+    run(&ann, &["rooms"]);
     assert_eq!(texts(&ann, "general"), [""]);
     assert!(!contains(&fs::read(&file).unwrap(), SECRET));
     run(&ann, &["verify"]);

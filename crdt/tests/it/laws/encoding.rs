@@ -15,7 +15,7 @@ use super::{
 };
 use crate::world::room_id;
 
-/// Encodes a decoded message again.
+/// Encodes a decoded message again, in its own format.
 fn encode_again(message: &Message) -> Vec<u8> {
     let draft = Draft {
         room: message.room(),
@@ -26,7 +26,12 @@ fn encode_again(message: &Message) -> Vec<u8> {
         kind: message.kind(),
         body: message.body().to_vec(),
     };
-    draft.sign(&FixedSigner { author: message.author(), signature: message.signature() }).unwrap().bytes().to_vec()
+    let signer = FixedSigner { author: message.author(), signature: message.signature() };
+    let mut bytes = draft.sign(&signer).unwrap().bytes().to_vec();
+    if !message.id().is_erasable() {
+        bytes[1] = 1;
+    }
+    bytes
 }
 
 /// Checks that the bytes decode to a message with exactly these bytes, or not at all.
@@ -205,7 +210,7 @@ impl Fields {
     /// The rules of the format, as stated in the table that defines it.
     fn keeps_the_rules(&self) -> bool {
         let times = || self.prev.iter().chain(&self.seen).map(|(time, _)| *time);
-        self.version == 1
+        matches!(self.version, 1 | 2)
             && self.room.len() == 32
             && self.author.len() == 32
             && self.seq < (1 << 63) - 1
@@ -247,7 +252,7 @@ fn fields() -> impl Strategy<Value = Fields> {
         prop_oneof![8 => Just(sorted), 1 => Just(seen)]
     });
     let body = prop_oneof![20 => 0..300_usize, 1 => MAX_BODY - 1..MAX_BODY + 2];
-    let version = prop_oneof![40 => Just(1_u64), 1 => number(3)];
+    let version = prop_oneof![40 => 1..=2_u64, 1 => number(4)];
     let more = prop_oneof![40 => Just(0), 1 => 1..15_usize];
     let branch = prop_oneof![
         10 => (number(SEQ_LIMIT), reference()).prop_map(|(seq, prev)| (seq, Some(prev))),
@@ -287,7 +292,7 @@ fn like_cbor() -> impl Strategy<Value = Vec<u8>> {
         1 => Just(vec![0x80]),
         1 => any::<u32>().prop_map(|time| [&[0x82, 0x1a][..], &time.to_be_bytes(), &[0x58, 32], &[1; 32]].concat()),
     ];
-    let front = prop_oneof![Just(vec![0x8a, 0x01]), Just(vec![])];
+    let front = prop_oneof![Just(vec![0x8a, 0x01]), Just(vec![0x8a, 0x02]), Just(vec![])];
     (front, prop::collection::vec(item, 0..12)).prop_map(|(front, items)| [front, items.concat()].concat())
 }
 

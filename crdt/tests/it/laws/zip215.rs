@@ -76,9 +76,9 @@ fn valid() -> Vec<Message> {
         }
     }
     assert_eq!(messages.len(), 196);
-    // An honest key a B from the seed 7, and signatures made for `alone(0)` in the room "general". Multiples of the
-    // point T of order 8 with the y c717..7a were added to the key, to R, or to both before anything was hashed. By RFC
-    // 8032's equation without the cofactor, all but the first fail.
+    // An honest key a B from the seed 7, and signatures made for `alone(0)` in the room "general", in format 1.
+    // Multiples of the point T of order 8 with the y c717..7a were added to the key, to R, or to both before anything was
+    // hashed. By RFC 8032's equation without the cofactor, all but the first fail.
     for (a, r, s) in [
         (
             "ea4a6c63e29c520abef5507b132ec5f9954776aebebe7b92421eea691446d22c",
@@ -111,7 +111,9 @@ fn valid() -> Vec<Message> {
             "8a7e541815cf8145ce41330a66d5c62c43e7cd53fdc7642754c481b7823d030c",
         ),
     ] {
-        messages.push(signed_by(hex(a), hex(r), hex(s), 0));
+        let mut in_format_1 = signed_by(hex(a), hex(r), hex(s), 0).bytes().to_vec();
+        in_format_1[1] = 1;
+        messages.push(Message::decode(&in_format_1).unwrap());
     }
     messages
 }

@@ -10,7 +10,7 @@ use rusqlite::{Connection, OptionalExtension};
 use crate::{
     model::kinds::{self, KindRole},
     store::{
-        MessageLocation, RoomNo, Store,
+        RoomNo, Store,
         about::Scan,
         error::StoreError,
         mail::enqueue,
@@ -71,17 +71,13 @@ impl Store {
 }
 
 /// If this new own message is a revision, lists what is superseded now and not erased yet.
-pub(super) fn note(reader: &RoomReader<'_>, message: &Message) -> Result<(), StoreError> {
+pub(in crate::store) fn note(reader: &RoomReader<'_>, message: &Message) -> Result<(), StoreError> {
     let is_revision = KindRole::of(message.kind()).is_revision();
     let Some(line) = kinds::target(message).filter(|_| is_revision) else { return Ok(()) };
     for due in superseded(reader, message.author(), line, None)? {
-        add(reader.conn, (reader.room, due.key()))?;
+        enqueue(reader.conn, "unerased", (reader.room, due.key()))?;
     }
     Ok(())
-}
-
-pub(in crate::store) fn add(conn: &Connection, message: MessageLocation) -> Result<(), StoreError> {
-    enqueue(conn, "unerased", message)
 }
 
 pub(super) fn forget(conn: &Connection, room: RoomNo, key: &Key) -> Result<(), StoreError> {

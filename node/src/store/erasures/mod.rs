@@ -9,68 +9,31 @@ use distchat_crdt::{Key, Message, file::ContentId, kind};
 use rusqlite::{Connection, OptionalExtension, params};
 
 pub(crate) use self::due::NewRevision;
-pub(super) use self::due::add as make_due;
-use super::{
-    RoomNo, Store,
-    apply::Row,
-    error::StoreError,
-    mail::withdrawals,
-    query,
-    repair::suspects::SuspectRooms,
-    rows::{RoomReader, at},
-    search::ErasedWords,
-    size,
-};
+pub(super) use self::due::note as note_superseded;
+use super::{RoomNo, Store, apply::Row, error::StoreError, mail::withdrawals, query, rows::at, size};
 use crate::model::file::SharedFile;
 
-/// What a transaction has erased.
-#[derive(Default)]
-pub(super) struct Erased {
-    pub(super) is_any: bool,
-    /// The search index cannot drop words without knowing them.
-    pub(super) words: Vec<ErasedWords>,
-}
-
 /// A stored message that a stand-in replaces.
-struct Replacement {
-    room: RoomNo,
+pub(super) struct Replacement {
+    pub(super) room: RoomNo,
     stand_in: Message,
     stored_len: usize,
     /// `None` if the row is damaged.
-    original: Option<Message>,
+    pub(super) original: Option<Message>,
 }
 
-/// Carries out the erasures among new rows, and notes which own texts their edits and retractions have superseded.
-pub(super) fn apply(conn: &Connection, inserted: &[&Row<'_>]) -> Result<Erased, StoreError> {
-    // Damage is left to those who read the room.
-    let suspects = SuspectRooms::default();
-    let reader = |room| RoomReader { conn, room, suspects: &suspects, filter: None };
-
-    let mut erased = Erased::default();
+/// Returns what the erasures among new rows have yet to replace.
+pub(super) fn replacements(conn: &Connection, inserted: &[&Row<'_>]) -> Result<Vec<Replacement>, StoreError> {
     let mut replacements = Vec::new();
     for row in inserted {
         let Some(stand_in) = row.message.stand_in() else { continue };
-        erased.is_any = true;
         forget_set_aside(conn, row.room, &stand_in.key())?;
         replacements.extend(Replacement::read(conn, row.room, stand_in)?);
     }
     // Two devices may have erased the same message.
     replacements.sort_by_key(Replacement::location);
     replacements.dedup_by_key(|replacement| replacement.location());
-    // All words are read first, because those of a file's caption include the file's name.
-    for Replacement { room, original, .. } in &replacements {
-        if let Some(original) = original {
-            erased.words.extend(ErasedWords::of(&reader(*room), original)?);
-        }
-    }
-    for replacement in &replacements {
-        replacement.write(conn)?;
-    }
-
-    for row in inserted.iter().filter(|row| row.own) {
-        due::note(&reader(row.room), row.message)?;
-    }
-    Ok(erased)
+    Ok(replacements)
 }
 
 /// Makes sure that an erasure and its stand-in both have their rows. A repair may have found only one, or the original.
@@ -112,7 +75,7 @@ impl Replacement {
         (self.room, self.stand_in.key())
     }
 
-    fn write(&self, conn: &Connection) -> Result<(), StoreError> {
+    pub(super) fn write(&self, conn: &Connection) -> Result<(), StoreError> {
         let Self { room, stand_in, stored_len, original } = self;
         let key = stand_in.key();
         let (number, time, id) = at(*room, &key);

@@ -12,7 +12,7 @@ use super::{CONVERSATIONS, MessageLocation, Stage, enqueue, execute_at_each, rel
 use crate::{
     model::day::Day,
     store::{
-        RoomNo, Store, erasures,
+        RoomNo, Store,
         error::StoreError,
         layout::IN_KIND_INDEX,
         rows::{RoomReader, collect, read_key},
@@ -89,7 +89,7 @@ impl Store {
         self.on_writer(move |conn| {
             let tx = Transaction::new_unchecked(conn, TransactionBehavior::Immediate)?;
             for envelope in &envelopes {
-                erasures::make_due(&tx, *envelope)?;
+                enqueue(&tx, "unerased", *envelope)?;
             }
             Ok(tx.commit()?)
         })

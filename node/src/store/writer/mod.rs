@@ -15,9 +15,9 @@ use tokio::sync::mpsc;
 
 use self::group::Group;
 use super::{
-    Job, RoomNo, apply,
+    Job, RoomNo,
+    apply::{self, Erased},
     disk::{self, Disk},
-    erasures::Erased,
     error::StoreError,
     guard::{DamageRetry, catch_panic, roll_back_on_panic},
     queue::{Queued, WriterTask},

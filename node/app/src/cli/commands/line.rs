@@ -27,7 +27,7 @@ pub(crate) enum LineVerb {
     },
     /// Delete your latest message in a room, for everybody
     ///
-    /// The message is no longer shown, but a copy stays on the members' disks, so change any password in it. A script
+    /// Its text is erased from the members' computers. Somebody may have read it, so change any password in it. A script
     /// needs --id, and so does a bot's message.
     Delete(Selector),
     /// Pin the latest message of a room, for everybody
