@@ -153,6 +153,8 @@ async fn sizes_that_an_older_program_has_counted_are_kept() {
         save(&store, room, vec![message]).await.unwrap();
     }
     let size = store.size(room).await.unwrap();
+    let with_earlier_view = schema::VERSIONS[2];
+    store.sql(&with_earlier_view[with_earlier_view.find("DROP VIEW").unwrap()..]).await;
     store.sql("DROP INDEX message_kind; DROP TABLE outbox; DROP TABLE unopened").await;
     store.sql("ALTER TABLE sums DROP COLUMN bytes; PRAGMA user_version = 6").await;
     store.close().await;
