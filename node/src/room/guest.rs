@@ -8,7 +8,7 @@ use std::{
     sync::{Arc, Mutex, PoisonError},
 };
 
-use distchat_crdt::{AuthorId, Key, Keypair, Message, Signer, kind};
+use distchat_crdt::{AuthorId, Key, Keypair, Message, Signer};
 use ring::digest::{SHA256, digest};
 use tokio::task::unconstrained;
 
@@ -19,7 +19,6 @@ use crate::model::{
     kinds,
     post::{Post, PostToken},
 };
-use crate::store::NewRevision;
 
 /// The room remembers the last message of this many idle guests.
 const MAX_IDLE_GUESTS: usize = 1024;
@@ -116,37 +115,16 @@ impl Room {
                 self.slot.store.tip(self.slot.number, signer.author()).await?
             }
         };
-        let message = self.sign_as(&signer, prev, kind, body, token).await?;
-        // A repeated token returns an earlier message, which must not move the tip back.
-        let mut last = prev.max(Some((message.key(), message.seq())));
-        for erasure in self.erasures_after(&message).await? {
-            let erasure = self.sign_as(&signer, last, kind::ERASURE, &erasure, None).await?;
-            last = Some((erasure.key(), erasure.seq()));
-        }
-        *known = GuestTip::Known(last);
-        Ok(message)
-    }
-
-    async fn sign_as(
-        &self,
-        signer: &Arc<Keypair>,
-        prev: LastMessage,
-        kind: u32,
-        body: &[u8],
-        token: Option<PostToken>,
-    ) -> Result<Message, RoomError> {
         let post = |reply| {
             let poster = Poster { count: 1, token, reply };
             RoomCommand::PostAs { signer: signer.clone(), prev, kind, body: body.to_vec(), poster }
         };
-        self.only(self.call(post).await?)
-    }
-
-    /// Returns the bodies of the erasures that are due after a guest's stored message.
-    async fn erasures_after(&self, message: &Message) -> Result<Vec<Vec<u8>>, RoomError> {
-        let Some(revision) = NewRevision::of(message.kind(), message.body()) else { return Ok(Vec::new()) };
-        let superseded = self.slot.store.superseded_by(self.slot.number, message.author(), vec![revision]).await?;
-        let earlier = superseded.iter().filter(|superseded| superseded.key() < message.key());
-        Ok(earlier.filter_map(Message::erasure_body).collect())
+        let message = self.only(self.call(post).await?)?;
+        let may_have_erasures = kinds::KindRole::of(kind).is_revision();
+        if !may_have_erasures {
+            // A repeated token returns an earlier message, which must not move the tip back.
+            *known = GuestTip::Known(prev.max(Some((message.key(), message.seq()))));
+        }
+        Ok(message)
     }
 }

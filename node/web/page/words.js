@@ -9,7 +9,7 @@ const MAY_BE_COPIED = "Somebody may have read or copied it, so change any passwo
  */
 export function effectOfDeleting(key) {
   if (key.endsWith("00000000")) return `It is erased for everybody. ${MAY_BE_COPIED}`;
-  return `It is too old to be erased, so it is only hidden for everybody. ${COPIES_STAY}`;
+  return `It was written with an earlier release, so it is only hidden for everybody. ${COPIES_STAY}`;
 }
 
 /** The choices for disappearing messages. */

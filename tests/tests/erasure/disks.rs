@@ -91,7 +91,8 @@ fn deleted_file_leaves_with_its_name_and_its_copies() {
     share(ann.launch(), "general", &format!("{SECRET}.txt"), content.as_bytes());
     eventually("bob has a copy", || is_on_disk(bob.launch(), content));
     let id = run(ann.launch(), &["history", "general"])[0]["id"].as_str().unwrap().to_owned();
-    run(ann.launch(), &["edit", "general", "--id", &id, "a caption"]);
+    let edited = attempt(ann.launch(), &["edit", "general", "--id", &id, "a caption"]);
+    assert!(format!("{edited:?}").contains("until you delete the file"), "{edited:?}");
     assert_found(&bob, "caption");
     assert_found(&bob, SECRET);
 

@@ -87,6 +87,28 @@ fn direct_message_leaves_envelopes_and_the_devices_mailbox() {
 
 #[test]
 #[ignore = "slow"]
+fn device_that_erases_anothers_envelope_sends_the_rest_of_it() {
+    let relay = LocalRelay::start();
+    let home = Machine::loopback();
+    let desktop = patient(&home.chat("ann").nick("ann"));
+    let laptop = patient(&home.chat("laptop"));
+    let [bob] = team(&relay, &desktop, ["bob"]);
+    link(&desktop, &laptop);
+    let lines = format!("before\n{}\nafter\n", long_secret());
+    let sent = desktop.clone().options(["send", "dm/bob", "--lines"]).run(lines.as_bytes());
+    assert_eq!(sent.code, Some(0), "{sent:?}");
+    fetch(&laptop, GENERAL);
+    fetch(&laptop, "dm/bob");
+
+    let id = run(&laptop, &["history", "dm/bob"])[1]["id"].as_str().unwrap().to_owned();
+    run(&laptop, &["delete", "dm/bob", "--id", &id]);
+    assert_eq!(long_items(&relay), BTreeSet::new());
+    assert_eq!(fetch(&bob, "dm/ann"), ["before", "", "after"]);
+    assert_erased(&bob);
+}
+
+#[test]
+#[ignore = "slow"]
 fn devices_that_revise_apart_erase_what_the_other_has_written() {
     let relay = LocalRelay::start();
     let home = Machine::loopback();

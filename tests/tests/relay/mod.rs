@@ -7,4 +7,5 @@ mod files;
 mod internet;
 mod invitations;
 mod missing_days;
+mod other_version;
 mod serving;

@@ -122,7 +122,8 @@ fn host_deletes_thousands_of_lines_once() {
     for verb in ["delete-guest-lines", "remove-guest", "delete-guest-lines"] {
         assert_eq!(call(&mut ann, json!({"do": verb, "author": author})), json!({"id": 1, "answer": null}));
     }
-    assert_eq!(count(&mut ann), Some(before + LINES as u64));
+    // Each line has one retraction and one erasure.
+    assert_eq!(count(&mut ann), Some(before + 2 * LINES as u64));
     ann.run("moderation.waitUntilSpamIsGone");
     ann.wait_line("stop that");
 }

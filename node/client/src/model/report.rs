@@ -219,12 +219,14 @@ pub fn reached(address: &Multiaddr) -> String {
     format!("connected to {address}")
 }
 
-/// Returns what a user must know who edits or deletes this line.
-pub fn copies_warning(line: Key) -> &'static str {
-    if line.id.is_erasable() {
-        "somebody may have read or copied the old text, so change any password in it"
+/// Returns what a user must know who edits or deletes a line. `is_caption` says that a file's caption is edited.
+pub fn copies_warning(line: Key, is_caption: bool) -> &'static str {
+    if !line.id.is_erasable() {
+        "it was written with an earlier release, so the old text stays on members' computers: change any password in it"
+    } else if is_caption {
+        "the first caption stays on members' computers until you delete the file, so change any password in it"
     } else {
-        "it is too old to be erased: the old text stays on members' computers, so change any password in it"
+        "somebody may have read or copied the old text, so change any password in it"
     }
 }
 

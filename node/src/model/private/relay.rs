@@ -76,6 +76,8 @@ pub enum RelayState {
     WrongKey,
     /// Its token was replaced.
     WrongToken,
+    /// It runs a release with another protocol.
+    OtherVersion,
     /// It is at one of its limits, or this node uses too many relays.
     Full,
 }

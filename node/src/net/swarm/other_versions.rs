@@ -5,16 +5,17 @@ use std::{
     time::{Duration, Instant},
 };
 
+use distchat_crdt::sync::SYNC_PROTOCOL;
 use libp2p::StreamProtocol;
 
-/// How long the same program version is not reported again.
+/// How long the same program on the same computer is not reported again.
 const WARNING_INTERVAL: Duration = Duration::from_secs(60 * 60);
-/// How many program versions are remembered.
-const MAX_VERSIONS: usize = 64;
+/// How many programs are remembered.
+const MAX_PROGRAMS: usize = 64;
 /// How many characters of a program's name are shown.
 const MAX_SHOWN_CHARS: usize = 48;
 
-/// The program versions that users have been told of, and when.
+/// The programs that users have been told of, and when.
 #[derive(Debug, Default)]
 pub(super) struct VersionWarnings(BTreeMap<String, Instant>);
 
@@ -33,20 +34,26 @@ impl VersionWarnings {
         if !is_this_program {
             return None;
         }
-        let agent = shortened(agent);
+        let protocol = shortened(sync_protocol.unwrap_or("no known protocol"));
+        let program = format!("the computer at {place} runs \"{}\" ({protocol})", shortened(agent));
         self.0.retain(|_, at| now.saturating_duration_since(*at) < WARNING_INTERVAL);
-        if self.0.contains_key(&agent) || self.0.len() >= MAX_VERSIONS {
+        if self.0.contains_key(&program) || self.0.len() >= MAX_PROGRAMS {
             return None;
         }
-        self.0.insert(agent.clone(), now);
-        let speaks = match sync_protocol {
-            Some(protocol) => format!("\"{}\", which this version does not", shortened(protocol)),
-            None => "no version of the protocol".to_owned(),
+        self.0.insert(program.clone(), now);
+        let is_newer = sync_protocol.and_then(version) > version(SYNC_PROTOCOL);
+        let advice = if is_newer {
+            "a newer release than this one: upgrade distchat here"
+        } else {
+            "an older release than this one: ask its user to upgrade distchat"
         };
-        Some(format!(
-            "\"{agent}\" at {place} speaks {speaks}; it is ignored for ten minutes. Update the older of the two"
-        ))
+        Some(format!("{program}, {advice}. Messages between the two wait until then"))
     }
+}
+
+/// Returns the number at the end of a protocol's name.
+fn version(protocol: &str) -> Option<u32> {
+    protocol.rsplit('/').next()?.parse().ok()
 }
 
 fn shortened(name: &str) -> String {
@@ -73,12 +80,15 @@ mod tests {
         let newer = protocols(&["/ipfs/id/1.0.0", "/distchat/sync/4"]);
         let warning = foreign.warning(now, "10.0.0.7", "distchat/9.9.9", &newer).unwrap();
         assert!(
-            warning.contains("10.0.0.7") && warning.contains("distchat/9.9.9") && warning.contains("/distchat/sync/4"),
+            warning.contains("10.0.0.7")
+                && warning.contains("distchat/9.9.9")
+                && warning.contains("upgrade distchat here"),
             "{warning}"
         );
-        assert_eq!(foreign.warning(now, "10.0.0.8", "distchat/9.9.9", &newer), None);
-        assert!(foreign.warning(now, "10.0.0.8", "distchat/9.9.8", &newer).is_some());
-        assert!(foreign.warning(now + WARNING_INTERVAL, "10.0.0.8", "distchat/9.9.9", &newer).is_some());
+        assert_eq!(foreign.warning(now, "10.0.0.7", "distchat/9.9.9", &newer), None);
+        let older = foreign.warning(now, "10.0.0.8", "distchat/0.8.0", &protocols(&["/distchat/sync/2"])).unwrap();
+        assert!(older.contains("10.0.0.8") && older.contains("ask its user to upgrade"), "{older}");
+        assert!(foreign.warning(now + WARNING_INTERVAL, "10.0.0.7", "distchat/9.9.9", &newer).is_some());
     }
 
     #[test]
@@ -87,7 +97,7 @@ mod tests {
         let now = Instant::now();
         assert_eq!(foreign.warning(now, "10.0.0.7", "kubo/0.30", &protocols(&["/ipfs/kad/1.0.0"])), None);
         let warned = (0..1000).filter(|n| foreign.warning(now, "x", &format!("distchat/{n}"), &[]).is_some()).count();
-        assert_eq!(warned, MAX_VERSIONS);
+        assert_eq!(warned, MAX_PROGRAMS);
         let long =
             VersionWarnings::default().warning(now, "x", &format!("distchat/{}", "9".repeat(10_000)), &[]).unwrap();
         assert!(long.len() < 400);

@@ -55,14 +55,7 @@ impl RoomTask {
                 self.queue_posts(posts, poster);
             }
             RoomCommand::PostAs { signer, prev, kind, body, poster } => {
-                let clock = self.replica.clock(self.shared.now());
-                match self.replica.room().sign_after(prev, &*signer, &clock, kind, body) {
-                    Ok(message) => self.take_from_guest(&message, poster).await?,
-                    // The length was checked before, so the remaining cause is a clock that is out of range.
-                    Err(_) => {
-                        poster.reply.send(Err(RoomError::Clock)).ok();
-                    }
-                }
+                self.post_as_guest(&signer, prev, (kind, body), poster).await?;
             }
             RoomCommand::Lines { page, detail, reply } => {
                 self.handle_written().await?;

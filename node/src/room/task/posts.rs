@@ -2,16 +2,18 @@
 
 use std::collections::{BTreeSet, HashSet};
 
-use distchat_crdt::{Key, Message, sync::Input};
+use distchat_crdt::{Key, Keypair, Message, Signer, kind, sync::Input};
 
 use super::{RoomTask, posters::Posters};
 use crate::{
     model::{
+        error::RoomError,
         kinds::{self, KindRole},
         post::{MAX_TOKENS, Post, PostToken},
     },
     room::{
         RoomFailure,
+        guest::LastMessage,
         slot::{KindAndBody, Poster},
     },
     store::NewRevision,
@@ -127,14 +129,45 @@ impl RoomTask {
         if messages.is_empty() { Ok(None) } else { Ok(Some(messages)) }
     }
 
-    /// Merges a guest's message like an import. It is published once it is on disk.
-    pub(super) async fn take_from_guest(&mut self, message: &Message, poster: Poster) -> Result<(), RoomFailure> {
-        // Unlike other posts, this need not wait until peers confirm a team's roster: guests write only in public rooms.
-        self.posts.of_guests.insert(message.key());
-        let import = Input::Import { ticket: self.tickets.next(), messages: vec![message.bytes().to_vec()] };
-        let outputs = self.replica.handle(self.shared.now(), import);
+    /// Signs a guest's post with the erasures that it makes due, and merges them like an import. They are published once they
+    /// are on disk.
+    pub(super) async fn post_as_guest(
+        &mut self,
+        signer: &Keypair,
+        mut prev: LastMessage,
+        (kind, body): KindAndBody,
+        poster: Poster,
+    ) -> Result<(), RoomFailure> {
+        let mut superseded = Vec::new();
+        if let Some(revision) = NewRevision::of(kind, &body) {
+            superseded = self.slot.store.superseded_by(self.slot.number, signer.author(), vec![revision]).await?;
+        }
+        let mut posts = vec![(kind, body)];
+        posts.extend(superseded.iter().filter_map(Message::erasure_body).map(|body| (kind::ERASURE, body)));
+
+        let clock = self.replica.clock(self.shared.now());
+        let mut messages = Vec::new();
+        for (kind, body) in posts {
+            // The length was checked before, so the remaining cause is a clock that is out of range.
+            let Ok(message) = self.replica.room().sign_after(prev, signer, &clock, kind, body) else {
+                poster.reply.send(Err(RoomError::Clock)).ok();
+                return Ok(());
+            };
+            prev = Some((message.key(), message.seq()));
+            messages.push(message);
+        }
+
+        // Unlike other posts, these need not wait until peers confirm a team's roster: guests write only in public rooms.
+        self.posts.of_guests.extend(messages.iter().map(Message::key));
+        // Each message vouches for the one before it, so the commit has the erasures first, and the post last.
         let mut posters = Posters::default();
+        for _erasure in messages.iter().skip(1) {
+            posters.push(None);
+        }
         posters.push(Some(poster));
+        let messages = messages.iter().map(|message| message.bytes().to_vec()).collect();
+        let import = Input::Import { ticket: self.tickets.next(), messages };
+        let outputs = self.replica.handle(self.shared.now(), import);
         self.perform(outputs, Some(&mut posters)).await?;
         posters.fail_uncommitted();
         Ok(())

@@ -4,7 +4,7 @@
 //! Usually their erasures are signed together with the revision. The table `unerased` lists the own messages for which that was
 //! not possible, as when two devices have revised a line without knowing of each other.
 
-use distchat_crdt::{AuthorId, Key, MAX_BODY, Message, Timestamp, kind};
+use distchat_crdt::{AuthorId, Key, MAX_BODY, Message, Timestamp, clock::FUTURE_LIMIT_MS, kind};
 use rusqlite::{Connection, OptionalExtension};
 
 use crate::{
@@ -16,6 +16,7 @@ use crate::{
         mail::enqueue,
         rows::{RoomReader, at},
     },
+    util::time::now_ms,
 };
 
 /// How many messages of `unerased` are read at once.
@@ -96,9 +97,12 @@ fn superseded(
         new.is_some_and(|new| new.is_retraction) || !about(reader, author, kind::RETRACTION, line)?.is_empty();
     let mut edits = about(reader, author, kind::EDIT, line)?;
     let is_edited = new.is_some() || !edits.is_empty();
-    let newest_edit_holds = !is_retracted && new.is_none() && !edits.is_empty();
-    if newest_edit_holds {
-        edits.remove(0);
+    let stored_edit_holds = !is_retracted && new.is_none() && !edits.is_empty();
+    if stored_edit_holds {
+        // An edit that a wrong clock has dated in the future must not erase those that were written after it.
+        let horizon = Timestamp::end_of_millis(now_ms() + FUTURE_LIMIT_MS);
+        let holding = edits.iter().position(|edit| edit.time <= horizon).unwrap_or_default();
+        edits.remove(holding);
     }
 
     let mut messages = Vec::new();

@@ -3,19 +3,25 @@
 //! The invariant: once a room has a row in `mailbox`, each own message of the last 30 days is in that mailbox or in `outbox`.
 //! Both tables are in the history, so after a restore, a repair or `forget` they never skip messages that it lacks.
 
-use std::ops::RangeInclusive;
-
-use distchat_crdt::{Key, Timestamp, kind};
+use distchat_crdt::{
+    Key, Timestamp,
+    kind::{self, NICK},
+};
 use rusqlite::{Connection, OptionalExtension, Transaction, TransactionBehavior, params};
 
 use super::{MessageLocation, enqueue};
 use crate::{
     model::{day::Day, kinds::ADDED},
-    store::{RoomNo, Store, error::StoreError, layout::IN_KIND_INDEX, rows::at},
+    store::{
+        RoomNo, Store,
+        error::StoreError,
+        layout::IN_KIND_INDEX,
+        rows::{at, collect, read_key},
+    },
     util::time::now_ms,
 };
 
-const DAY_MS: u64 = 24 * 60 * 60 * 1000;
+pub(super) const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 const RECENT_MS: u64 = 30 * DAY_MS;
 
 /// Returns the time from which a message counts as recent. Older messages are not deposited.
@@ -37,13 +43,12 @@ fn renew_own_additions(conn: &Connection, room: RoomNo) -> Result<(), StoreError
     Ok(())
 }
 
-/// Puts the own messages of these times into the outbox: the recent ones, and all names and *added* messages.
-fn enqueue_own(conn: &Connection, room: RoomNo, times: RangeInclusive<Timestamp>) -> Result<(), StoreError> {
-    let enqueue = "INSERT OR IGNORE INTO outbox (room, time, id) SELECT room, time, id FROM message
-        INDEXED BY message_own WHERE room = ? AND own = 1 AND time BETWEEN ? AND ? AND (time >= ? OR kind IN (?, ?))";
-    let [first, last, recent] = [*times.start(), *times.end(), recent_since()].map(|time| time.0.cast_signed());
-    conn.execute(enqueue, params![room.0, first, last, recent, kind::NICK, ADDED])?;
-    Ok(())
+/// Selects the own messages that belong into a mailbox: those since a time, and all names and *added* messages.
+fn own_mail(since: Timestamp) -> String {
+    let since = since.0.cast_signed();
+    format!(
+        "message INDEXED BY message_own WHERE room = ? AND own = 1 AND (time >= {since} OR kind IN ({NICK}, {ADDED}))"
+    )
 }
 
 /// A room's mailbox, and whether anything waits for it. Every exchange with a relay needs this, so periods cache it.
@@ -107,22 +112,22 @@ impl Store {
             // The columns are `room`, `id`, `position` and `nick_ms`. Nothing is inserted if the room is gone.
             let begin = "INSERT OR REPLACE INTO mailbox SELECT no, ?, 0, ? FROM room WHERE no = ?";
             tx.execute(begin, [mailbox.cast_signed(), now_ms().cast_signed(), room.0])?;
-            enqueue_own(&tx, room, Timestamp(0)..=Timestamp::MAX)?;
+            let recent = own_mail(recent_since());
+            tx.execute(
+                &format!("INSERT OR IGNORE INTO outbox (room, time, id) SELECT room, time, id FROM {recent}"),
+                [room.0],
+            )?;
             Ok(tx.commit()?)
         })
         .await
     }
 
-    /// Like [`Self::begin_mailbox`], for the own messages of a day whose items are about to be withdrawn.
-    pub(crate) async fn deposit_day_again(&self, room: RoomNo, day: Day) -> Result<(), StoreError> {
-        self.on_writer(move |conn| {
-            let tx = Transaction::new_unchecked(conn, TransactionBehavior::Immediate)?;
-            if has_mailbox(&tx, room)? {
-                enqueue_own(&tx, room, day.first()..=day.last())?;
-            }
-            Ok(tx.commit()?)
-        })
-        .await
+    /// Returns the own messages of a day that a mailbox may have, if it keeps items for `keep_ms`. The newest comes first.
+    pub(crate) async fn own_mail_of_day(&self, room: RoomNo, day: Day, keep_ms: u64) -> Result<Vec<Key>, StoreError> {
+        let kept = own_mail(Timestamp::from_millis(recent_since().millis().saturating_sub(keep_ms)));
+        let query = format!("SELECT time, id FROM {kept} AND time BETWEEN ? AND ? ORDER BY time DESC, id DESC");
+        let values = [room.0, day.first().0.cast_signed(), day.last().0.cast_signed()];
+        self.on_reader(move |conn| collect(conn, &query, values, read_key)).await
     }
 
     /// Forgets the mailbox of a private room, and what waits for it.

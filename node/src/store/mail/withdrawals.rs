@@ -8,14 +8,18 @@ use std::collections::BTreeSet;
 use distchat_crdt::{Key, RoomName, Timestamp, kind};
 use rusqlite::{Connection, Transaction, TransactionBehavior, params};
 
-use super::{CONVERSATIONS, MessageLocation, Stage, enqueue, execute_at_each, relay, rooms};
+use super::{
+    CONVERSATIONS, MessageLocation, Stage, enqueue, execute_at_each,
+    relay::{self, DAY_MS},
+    rooms,
+};
 use crate::{
     model::day::Day,
     store::{
         RoomNo, Store,
         error::StoreError,
         layout::IN_KIND_INDEX,
-        rows::{RoomReader, collect, read_key},
+        rows::{RoomReader, at, collect, read_key},
     },
 };
 
@@ -57,12 +61,17 @@ impl Store {
         self.on_reader(|conn| rooms(conn, &format!("no IN (SELECT room FROM withdrawal) AND {CONVERSATIONS}"))).await
     }
 
-    /// Makes the erasure due of each own envelope since a time whose body passes `is_meant`. Returns the rooms of those.
+    /// Makes the erasure due of each own envelope that has one of a conversation's ascending `erased` messages, and lets its
+    /// other messages wait for a new one. `keys_in` opens an envelope. Returns the rooms of these envelopes.
     pub(crate) async fn condemn_envelopes(
         &self,
-        since: Timestamp,
-        is_meant: impl Fn(&[u8]) -> bool + Send + 'static,
+        conversation: RoomNo,
+        erased: Vec<Key>,
+        keys_in: impl Fn(&[u8]) -> Vec<Key> + Send + 'static,
     ) -> Result<BTreeSet<RoomName>, StoreError> {
+        let Some(oldest) = erased.first() else { return Ok(BTreeSet::new()) };
+        // A day is added, since each room dates its messages by the clocks of its own peers.
+        let since = Timestamp::from_millis(oldest.time.millis().saturating_sub(DAY_MS));
         let suspects = self.shared.suspects.clone();
         let reading = self.on_reader(move |conn| {
             let query = format!(
@@ -72,24 +81,34 @@ impl Store {
             );
             let mut statement = conn.prepare_cached(&query)?;
             let mut found = Vec::new();
+            let mut spared = BTreeSet::new();
             for (room, name) in rooms(conn, &format!("NOT {CONVERSATIONS}"))? {
                 let reader = RoomReader { conn, room, suspects: &suspects, filter: None };
                 let mut rows = statement.query([room.0, since.0.cast_signed()])?;
                 while let Some(row) = rows.next()? {
-                    if let Some(envelope) = reader.message(row, 2)
-                        && is_meant(envelope.body())
-                    {
+                    let Some(envelope) = reader.message(row, 2) else { continue };
+                    let mut keys = keys_in(envelope.body());
+                    let count = keys.len();
+                    keys.retain(|key| erased.binary_search(key).is_err());
+                    if keys.len() < count {
                         found.push(((room, envelope.key()), name.clone()));
+                        spared.extend(keys);
                     }
                 }
             }
-            Ok(found)
+            Ok((found, spared))
         });
-        let (envelopes, carriers): (Vec<MessageLocation>, BTreeSet<RoomName>) = reading.await?.into_iter().unzip();
+        let (found, spared) = reading.await?;
+        let (envelopes, carriers): (Vec<MessageLocation>, BTreeSet<RoomName>) = found.into_iter().unzip();
         self.on_writer(move |conn| {
             let tx = Transaction::new_unchecked(conn, TransactionBehavior::Immediate)?;
             for envelope in &envelopes {
                 enqueue(&tx, "unerased", *envelope)?;
+            }
+            // Another device may have sealed these, so they need not be in this outbox yet.
+            for key in &spared {
+                tx.prepare_cached("REPLACE INTO outbox (room, time, id) VALUES (?, ?, ?)")?
+                    .execute(at(conversation, key))?;
             }
             Ok(tx.commit()?)
         })

@@ -3,6 +3,7 @@
 mod creation;
 mod damage;
 mod disk;
+mod erasures;
 mod faults;
 mod last_change;
 mod model;

@@ -75,6 +75,10 @@ fn of_relay(status: &RoomRelay, rooms: &str) -> Finding {
             Finding::error("relay-refused", format!("{name} has another address now"))
                 .fix("get the room's invitation again from a member, and give it to `distchat accept`")
         }
+        RelayState::OtherVersion => {
+            Finding::error("other-version", format!("{name} speaks another version of the protocol"))
+                .fix("install the latest release at the relay and here")
+        }
         RelayState::Full => Finding::error("relay-refused", format!("{name} is at a limit"))
             .fix("ask whoever runs the relay to raise it: `distchat relay --help` lists the limits"),
         _ => {

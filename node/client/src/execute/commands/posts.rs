@@ -213,10 +213,12 @@ fn confirmation(post: &Post, target: &Line) -> Option<String> {
     let done = DefaultTarget::of(post).past_participle?;
     let id = target.key.id.short();
     if post.is_revision() {
-        let stays_hidden = target.hidden_by.is_some() && matches!(post, Post::Edit { .. });
+        let is_edit = matches!(post, Post::Edit { .. });
+        let is_caption = is_edit && target.body.file().is_some();
+        let stays_hidden = is_edit && target.hidden_by.is_some();
         let visibility = if stays_hidden { ", but stays hidden until an admin shows it again" } else { "" };
         // The old text is not quoted, because this may end up in a log.
-        return Some(format!("message {id} is {done}{visibility}; {}", copies_warning(target.key)));
+        return Some(format!("message {id} is {done}{visibility}; {}", copies_warning(target.key, is_caption)));
     }
     let who = format!("<{}>", target.nick);
     let said = attributed(target, who, &excerpt(target), Destination::Screen);

@@ -567,8 +567,9 @@ impl RelayLink {
     }
 
     pub(super) fn on_other_version(&mut self, io: &mut LinkIo<'_>) {
-        let why = "runs another version of distchat: upgrade the older of the two; messages wait until then";
-        self.fail(io, RelayState::Unreachable, why);
+        let why =
+            "runs another release of distchat: upgrade it, or this computer if that is older; messages wait until then";
+        self.fail(io, RelayState::OtherVersion, why);
     }
 
     fn on_refusal(&mut self, io: &mut LinkIo<'_>, refusal: Refusal) {
@@ -590,6 +591,7 @@ impl RelayLink {
         let problem = format!("the relay {} {why}", self.place());
         let (code, pause) = match state {
             RelayState::Unreachable => (Code::RelayUnreachable, self.pause),
+            RelayState::OtherVersion => (Code::OtherVersion, self.pause),
             _ => (Code::RelayRefused, REFUSED_PAUSE),
         };
         if self.warned != Some(state) {

@@ -13,6 +13,7 @@ use std::{collections::HashMap, time::Instant};
 use futures::{StreamExt, future::BoxFuture, stream::FuturesUnordered};
 use libp2p::{
     Multiaddr, PeerId, Swarm,
+    core::upgrade::NegotiationError,
     relay::outbound::hop::ConnectError,
     request_response::{Event, Message, OutboundFailure, OutboundRequestId},
     swarm::{
@@ -261,7 +262,7 @@ impl NetworkTask {
                 self.on_relay_response(peer, request_id, Some(response));
             }
             Event::OutboundFailure { peer, request_id, error, .. } => {
-                if matches!(error, OutboundFailure::UnsupportedProtocols) {
+                if is_protocol_refused(&error) {
                     self.with_link(&peer, |link, io| link.on_other_version(io));
                 }
                 debug!(relay = %peer, %error, "a relay does not answer");
@@ -298,4 +299,10 @@ impl NetworkTask {
             self.relays.circuits.set_peers_of(Instant::now(), relay, &listed, |peer| self.dialer.has_found(peer));
         }
     }
+}
+
+/// A request is sent before its protocol is confirmed, so a refusal shows when the response is read.
+fn is_protocol_refused(failure: &OutboundFailure) -> bool {
+    let OutboundFailure::Io(error) = failure else { return false };
+    matches!(error.get_ref().and_then(|cause| cause.downcast_ref()), Some(NegotiationError::Failed))
 }

@@ -4,14 +4,10 @@
 //! message there is first *waiting*, then *sealed* in an envelope, and *carried* once a peer or a relay has the
 //! envelope. A *carrier* is a room in which an envelope is posted.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-    time::Duration,
-};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use distchat_crdt::{
-    AuthorId, Key, Message, RoomId, RoomName, Timestamp, kind,
+    AuthorId, Key, Message, RoomId, RoomName, kind,
     private::ENVELOPE_CONTENT,
     sync::{MAX_LOOKED_UP, MAX_PAGE},
 };
@@ -22,7 +18,6 @@ use tokio::{
 
 use crate::{
     account::{
-        DAY_MS,
         contacts::ContactInput,
         plan::{AccessPlan, Carriers},
         rooms::RoomEntry,
@@ -158,29 +153,22 @@ impl Outbox {
         result
     }
 
-    /// Erases the envelopes that hold a direct message which the user has erased. A carrier that is not open does so when it opens.
+    /// Erases the envelopes that hold a direct message which the user has erased.
     async fn erase_envelopes(&self) -> Result<(), RoomError> {
         for (number, full_name) in self.store.withdrawing_conversations().await? {
             let erased = self.store.withdrawals(number).await?;
-            let contact = self.account.read().rooms.find(&full_name).and_then(RoomEntry::contact);
+            let account = self.account.read();
+            let contact = account.rooms.find(&full_name).and_then(RoomEntry::contact);
             let secret = contact.and_then(|contact| self.account.key().conversation(contact.author));
-            let mut carriers = BTreeSet::new();
-            if let Some(secret) = secret
-                && let Some(oldest) = erased.first()
-            {
-                // A day is added, since each room dates its messages by the clocks of its own peers.
-                let since = Timestamp::from_millis(oldest.time.millis().saturating_sub(DAY_MS));
-                let erased = erased.clone();
-                let holds_erased = move |envelope: &[u8]| {
-                    let content = secret.open(envelope).unwrap_or_default();
-                    let messages = Message::decode_all(&content).unwrap_or_default();
-                    messages.iter().any(|message| erased.binary_search(&message.key()).is_ok())
-                };
-                carriers = self.store.condemn_envelopes(since, holds_erased).await?;
-            }
+            let keys_in = move |envelope: &[u8]| {
+                let content = secret.as_ref().and_then(|secret| secret.open(envelope)).unwrap_or_default();
+                Message::decode_all(&content).unwrap_or_default().iter().map(Message::key).collect()
+            };
+            let carriers = self.store.condemn_envelopes(number, erased.clone(), keys_in).await?;
             self.store.mark_withdrawn(number, &erased).await?;
-            for carrier in carriers.iter().filter_map(|name| self.rooms.get(name)) {
-                carrier.sign_erasures().await?;
+            // A room that the user has left signs its erasures if they join it again.
+            for name in carriers.iter().filter(|name| !account.rooms.is_left(RoomId::of(name).topic())) {
+                self.resolver.open_room(name).await?.sign_erasures().await?;
             }
         }
         Ok(())

@@ -6,8 +6,8 @@
 //! To *deposit* is to leave an item at the relay. The *cursor* here is the position in the mailbox up to which the room
 //! has fetched.
 //!
-//! An item has either the user's messages of one day, or those of others. When the user erases a message, the items of its day
-//! are *withdrawn*, and what is left of that day is deposited again.
+//! An item has either the user's messages of one day, or those of others. When the user erases a message, what is left of its day
+//! is deposited again, and the earlier items of that day are *withdrawn*.
 
 use std::{
     collections::BTreeSet,
@@ -139,7 +139,8 @@ impl MailboxClient {
         let relay = peer_id(address)?;
         let tag = Tag::of(&slot.id);
         let version = link.mail.get(&tag).copied();
-        Some(RemoteMailbox { client: self.clone(), slot, tag, place: address.place(), relay, id, version })
+        let keep_ms = link.keep_ms();
+        Some(RemoteMailbox { client: self.clone(), slot, tag, place: address.place(), relay, id, version, keep_ms })
     }
 }
 
@@ -153,6 +154,8 @@ pub(super) struct RemoteMailbox {
     pub(super) id: u64,
     /// The tag's [version](LinkStatus::mail). If it differs from that of the last fetch, there may be new mail.
     version: Option<u64>,
+    /// For how long the relay keeps items.
+    keep_ms: u64,
 }
 
 impl RemoteMailbox {
@@ -183,7 +186,7 @@ impl RemoteMailbox {
         };
         let (more_to_fetch, mut more_to_deposit) = tokio::join!(fetching, depositing);
         let is_at_end = more_to_fetch == Ok(false);
-        if must_withdraw && is_at_end {
+        if must_withdraw && is_at_end && !self.awaits_roster() {
             more_to_deposit = Box::pin(self.withdraw(&erased, skipped)).await.map(|()| true);
         }
         // The mailbox is full.
@@ -225,13 +228,34 @@ impl RemoteMailbox {
         self.renew_settings().await?;
         for keys in erased.chunk_by(|one, other| Day::of(*one) == Day::of(*other)) {
             let Some(day) = keys.first().copied().map(Day::of) else { continue };
-            store.deposit_day_again(room, day).await?;
+            let rest = store.own_mail_of_day(room, day, self.keep_ms).await?;
+            match self.deposit_all(rest.clone()).await {
+                // Withdrawing makes space for them.
+                Err(MailError::Refused(_)) => store.deposit_again(room, rest).await?,
+                deposited => deposited?,
+            }
             match self.ask(Request::Withdraw { tag: self.tag, key: self.withdrawal_key(day), through }).await {
                 Some(Response::Withdrawn) => store.mark_withdrawn(room, keys).await?,
                 other => return Err(MailError::of(other)),
             }
         }
         Ok(())
+    }
+
+    /// Deposits own messages of one day, given newest first.
+    async fn deposit_all(&self, mut keys: Vec<Key>) -> Result<(), MailError> {
+        while !keys.is_empty() {
+            let messages = self.slot.store.read(self.slot.number, keys.clone(), MAX_GOSSIP).await?;
+            let Some((oldest, _)) = messages.last() else { break };
+            keys.retain(|key| key < oldest);
+            self.deposit(&messages).await?;
+        }
+        Ok(())
+    }
+
+    /// Whether the relay may have a removal, after which the present key must not be used.
+    fn awaits_roster(&self) -> bool {
+        self.slot.access.team().is_some_and(|team| !self.client.rosters.is_fetched(team))
     }
 
     fn withdrawal_key(&self, day: Day) -> WithdrawalKey {
@@ -339,9 +363,7 @@ impl RemoteMailbox {
             }
             return Ok(false);
         }
-        // The relay may have a removal, after which the present key must not be used.
-        let awaits_roster = self.slot.access.team().is_some_and(|team| !self.client.rosters.is_fetched(team));
-        if awaits_roster {
+        if self.awaits_roster() {
             return Ok(false);
         }
         let messages = store.read(room, keys.clone(), MAX_GOSSIP).await?;
@@ -416,6 +438,7 @@ impl RemoteMailbox {
 
     /// Deposits stored messages, given newest first, as one item. Those of a period are kept until the newest one expires.
     pub(super) async fn deposit(&self, messages: &[(Key, Vec<u8>)]) -> Result<(), MailError> {
+        let messages: Vec<_> = messages.iter().filter(|message| !is_stand_in(message)).collect();
         let Some(newest) = messages.first() else { return Ok(()) };
         let lock = self.own_day(newest).map(|day| self.withdrawal_key(day).lock());
         let keep = self.seconds_left(newest.0);
@@ -447,4 +470,9 @@ impl RemoteMailbox {
         let left_ms = lifetime.millis().saturating_sub(age_ms);
         Some(u32::try_from(left_ms / 1000).unwrap_or(u32::MAX))
     }
+}
+
+/// Whether the row of a key has the erasure of its message. That erasure is deposited by its own key.
+pub(super) fn is_stand_in((key, bytes): &(Key, Vec<u8>)) -> bool {
+    Message::decode(bytes).is_ok_and(|message| message.key() != *key)
 }

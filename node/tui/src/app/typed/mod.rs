@@ -192,10 +192,12 @@ impl App {
         }
     }
 
-    /// The user is told at every deletion, but at an edit only if they do not know yet.
+    /// The user is told at every deletion, but at an edit only if they do not know yet, or it is of a caption.
     fn warn_of_copies(&mut self, line: Key, is_edit: bool) {
-        if !is_edit || !self.knows_that_copies_stay {
-            self.notice(copies_warning(line));
+        let is_file = self.room().and_then(|room| room.line(line)).is_some_and(|line| line.body.file().is_some());
+        let is_caption = is_edit && is_file;
+        if !is_edit || is_caption || !self.knows_that_copies_stay {
+            self.notice(copies_warning(line, is_caption));
         }
         self.knows_that_copies_stay = true;
     }

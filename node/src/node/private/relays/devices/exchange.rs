@@ -1,7 +1,7 @@
 //! One exchange with the mailbox of the user's devices.
 //!
 //! An item holds the key of a conversation's other author, and then that conversation's messages of one day. When
-//! either author erases a message, the items of its day are withdrawn, and what is left of that day is deposited again.
+//! either author erases a message, what is left of its day is deposited again, and the earlier items of that day are withdrawn.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -24,7 +24,7 @@ use crate::{
     node::author_key::AuthorKey,
     node::private::{
         Conversations,
-        relays::mail::{MailError, RETRY},
+        relays::mail::{MailError, RETRY, is_stand_in},
     },
     room::Slot,
     store::arrivals::{Logged, Position},
@@ -208,13 +208,18 @@ impl DeviceMailbox<'_> {
                 }
                 erased_days.extend(erased_day);
             }
-            for day in erased_days {
-                self.withdraw(colleague, day, progress.cursor.fetched).await?;
-                keys.extend(slot.store.keys_of_day(slot.number, day).await?.into_iter().filter(is_recent));
+            for day in &erased_days {
+                keys.extend(slot.store.keys_of_day(slot.number, *day).await?.into_iter().filter(is_recent));
             }
             let deposited = self.deposit_messages(slot, colleague, &keys).await;
             if let Err(refusal @ MailError::Refused(_)) = &deposited {
                 progress.refused = Some((Instant::now(), refusal.clone()));
+            }
+            // After a refusal, withdrawing makes space for the next attempt.
+            if matches!(deposited, Ok(()) | Err(MailError::Refused(_))) {
+                for day in erased_days {
+                    self.withdraw(colleague, day, progress.cursor.fetched).await?;
+                }
             }
             deposited?;
             if !keys.is_empty() {
@@ -251,8 +256,7 @@ impl DeviceMailbox<'_> {
                 Some((oldest, _)) => keys.retain(|key| key < oldest),
                 None => keys.retain(|key| Day::of(*key) < day),
             }
-            // The row of an erased message has its erasure, which is deposited by its own key.
-            messages.retain(|(key, bytes)| Message::decode(bytes).is_ok_and(|message| message.key() == *key));
+            messages.retain(|message| !is_stand_in(message));
             if !messages.is_empty() {
                 self.deposit_item(colleague, day, &messages).await?;
             }
