@@ -100,7 +100,8 @@ fn commands_name_bot_and_owner_and_another_device_notifies() {
     run(ann, &["delete", "general", "--id", sent["id"].as_str().unwrap()]);
     assert_eq!(column("deleted"), json!([null, true]));
     run(ann, &["delete", "general", "--id", &latest_own_id(ann, "general")]);
-    assert_eq!([column("deleted"), column("bot")], [json!([true, true]), json!([null, "<bob>"])]);
+    // A bot's name is erased with the rest of the text.
+    assert_eq!([column("deleted"), column("bot")], [json!([true, true]), json!([null, null])]);
 }
 
 #[test]

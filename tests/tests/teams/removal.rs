@@ -137,7 +137,8 @@ fn bot_and_daemon_follow_untouched_and_ignore_what_a_lagging_member_brings() {
         wait_members(chat, &["ann", "bob", "bot", "box"]);
     }
     post(&bot, SECRET);
-    run(eve.launch(), &["edit", GENERAL, "--id", &latest_own_id(eve.launch(), GENERAL), "deploy two"]);
+    let edited = latest_own_id(eve.launch(), GENERAL);
+    run(eve.launch(), &["edit", GENERAL, "--id", &edited, "deploy two"]);
     run(eve.launch(), &["pin", GENERAL]);
     eve.say("deploy three");
     bob.wait_text("deploy three");
@@ -149,7 +150,9 @@ fn bot_and_daemon_follow_untouched_and_ignore_what_a_lagging_member_brings() {
     bob.restart();
     for chat in [&ann, &bot, &daemon, &bob] {
         assert_eq!(wait_line(chat, GENERAL, "deploy three")["after_removal"], true);
-        let old = wait_line(chat, GENERAL, "deploy one");
+        // The edit has erased the old text, and its own is not shown.
+        let old = run(chat.launch(), &["history", GENERAL]).into_iter().find(|line| line["id"] == edited).unwrap();
+        assert!(old["deleted"] == true && old["text"] == "", "{old}");
         assert!(old["after_removal"].is_null() && old["pinned"].is_null(), "{old}");
         assert_eq!(first_of_kind(&run(chat.launch(), &["pins", GENERAL]), "pins")["messages"], json!([]));
     }

@@ -8,7 +8,10 @@ use std::fs::File;
 
 use distchat_tests::{
     Chat, Color, Key, Machine, PATIENCE, Signal, Terminal,
-    helpers::screen::{COLUMNS, ROWS, SIZE, enter},
+    helpers::{
+        screen::{COLUMNS, ROWS, SIZE, enter},
+        socket::RawSocket,
+    },
     is_message, skip,
     tame::{Allowed, assert_tame},
 };
@@ -167,7 +170,9 @@ fn hostile_messages_do_not_affect_the_terminal() {
 /// Says a line and waits until it is stored unchanged. Otherwise the test might not test what it is meant to.
 fn say_unchanged(chat: &Chat, line: &str) {
     let mark = chat.mark();
-    chat.say(line);
+    // Stdin refuses a NUL, but a peer can send one.
+    let (mut socket, _) = RawSocket::attach(chat.launch());
+    socket.ask(serde_json::json!({"id": 1, "do": "say", "room": "lobby", "text": line}));
     chat.wait_from(mark, "the hostile line, unchanged", PATIENCE, |event| is_message(event, line));
 }
 
