@@ -11,7 +11,10 @@ use rusqlite::{Connection, OptionalExtension, Transaction, TransactionBehavior, 
 
 use super::{MessageLocation, enqueue};
 use crate::{
-    model::{day::Day, kinds::ADDED},
+    model::{
+        day::{DAY_MS, Day},
+        kinds::ADDED,
+    },
     store::{
         RoomNo, Store,
         error::StoreError,
@@ -21,7 +24,6 @@ use crate::{
     util::time::now_ms,
 };
 
-pub(super) const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 const RECENT_MS: u64 = 30 * DAY_MS;
 
 /// Returns the time from which a message counts as recent. Older messages are not deposited.

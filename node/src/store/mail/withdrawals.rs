@@ -8,13 +8,9 @@ use std::collections::BTreeSet;
 use distchat_crdt::{Key, RoomName, Timestamp, kind};
 use rusqlite::{Connection, Transaction, TransactionBehavior, params};
 
-use super::{
-    CONVERSATIONS, MessageLocation, Stage, enqueue, execute_at_each,
-    relay::{self, DAY_MS},
-    rooms,
-};
+use super::{CONVERSATIONS, MessageLocation, Stage, enqueue, execute_at_each, relay, rooms};
 use crate::{
-    model::day::Day,
+    model::day::{DAY_MS, Day},
     store::{
         RoomNo, Store,
         error::StoreError,
